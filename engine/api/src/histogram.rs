@@ -39,7 +39,9 @@ impl Histogram {
     /// Records a value `weight` times.
     #[inline]
     pub fn record(&mut self, value: u64, weight: u64) {
-        let bucket = self.bounds.partition_point(|bound| *bound < value);
+        // A lone order makes the smallest batch.
+        let is_least = value <= self.bounds[0];
+        let bucket = if is_least { 0 } else { self.bounds.partition_point(|bound| *bound < value) };
         if let Some(count) = self.counts.get_mut(bucket) {
             *count += weight;
         }

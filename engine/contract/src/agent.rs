@@ -1,5 +1,6 @@
 //! The `Agent` trait: one single-threaded stage of the pipeline.
 
+use alloc::boxed::Box;
 use gavel_types::Nanos;
 
 /// The answer of [`Agent::due_at`] while input waits.
@@ -41,4 +42,18 @@ pub trait Agent {
     /// never blocks, and never allocates after init. Housekeeping agents that do either document
     /// it.
     fn duty_cycle(&mut self, now: Now) -> usize;
+}
+
+impl<A: Agent + ?Sized> Agent for Box<A> {
+    fn name(&self) -> &'static str {
+        (**self).name()
+    }
+
+    fn due_at(&mut self, now: Nanos) -> Nanos {
+        (**self).due_at(now)
+    }
+
+    fn duty_cycle(&mut self, now: Now) -> usize {
+        (**self).duty_cycle(now)
+    }
 }

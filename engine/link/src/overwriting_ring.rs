@@ -42,6 +42,17 @@ impl RecentWriter {
         head.store(tag, Ordering::Release);
     }
 
+    /// As [`RecentWriter::put`], for a small table whose entries have `N` words.
+    #[inline(always)]
+    pub fn put_array<const N: usize>(&mut self, position: u64, tag: u64, words: [u64; N]) {
+        let at = (position as usize & self.0.mask) * (1 + N);
+        let (head, cells) = self.0.cells[at..at + 1 + N].split_first().expect("it has a tag");
+        head.store(NO_TAG, Ordering::Relaxed);
+        fence(Ordering::Release);
+        cells.iter().zip(words).for_each(|(cell, word)| cell.store(word, Ordering::Relaxed));
+        head.store(tag, Ordering::Release);
+    }
+
     /// The reading end. Clone it freely.
     #[must_use]
     pub fn reader(&self) -> &Recent {

@@ -1,6 +1,7 @@
 //! A bounded ring of one writer and one reader, over rtrb.
 
 use crate::{change_count, control_watch};
+use core::cell::Cell;
 use core::task::Waker;
 use rtrb::{Consumer, Producer, RingBuffer};
 
@@ -21,7 +22,9 @@ pub fn ring<T>(depth_slots: usize) -> (Writer<T>, Reader<T>) {
     let mask = depth_slots - 1;
     let prefetched = PREFETCH_SLOTS - 1;
     let is_announced = false;
-    let writer = Writer { producer, first_address, mask, prefetched, is_announced, waker: None };
+    let known_free = Cell::new(depth_slots);
+    let writer =
+        Writer { producer, known_free, first_address, mask, prefetched, is_announced, waker: None };
     (writer, Reader { consumer, is_announced })
 }
 
@@ -50,6 +53,8 @@ pub fn touched_ring<T: Copy>(depth_slots: usize, any: T) -> (Writer<T>, Reader<T
 #[derive(Debug)]
 pub struct Writer<T> {
     producer: Producer<T>,
+    /// A lower bound on the free slots, so that a look for room takes one comparison.
+    known_free: Cell<usize>,
     /// The address of slot 0, and the highest slot number.
     first_address: usize,
     mask: usize,
@@ -63,27 +68,34 @@ impl<T> Writer<T> {
     /// A lower bound on the free slots; the reader may free more at any time.
     #[inline]
     pub fn free(&self) -> usize {
-        self.producer.slots()
+        self.known_free.set(self.producer.slots());
+        self.known_free.get()
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn count_free(&self) -> usize {
+        self.free()
     }
 
     /// True if at least `slots` are free. Cheaper than [`Writer::free`] when the cached count
     /// suffices.
     #[inline]
     pub fn has_room(&self, slots: usize) -> bool {
-        self.producer.cached_slots() >= slots || self.producer.slots() >= slots
+        self.known_free.get() >= slots || self.count_free() >= slots
     }
 
     /// How many of `slots` are free.
     #[inline]
     pub fn room_for(&self, slots: usize) -> usize {
-        if self.producer.cached_slots() >= slots { slots } else { self.free().min(slots) }
+        if self.known_free.get() >= slots { slots } else { self.count_free().min(slots) }
     }
 
     /// Appends a run of values, which become visible to the reader together.
     ///
     /// # Panics
     /// As [`Writer::push`].
-    #[inline]
+    #[inline(always)]
     pub fn extend(&mut self, mut values: impl ExactSizeIterator<Item = T>) {
         match values.len() {
             0 => {}
@@ -100,6 +112,7 @@ impl<T> Writer<T> {
         let mask = self.mask;
         let mut prefetched = self.prefetched;
         self.prefetched = (prefetched + values.len()) & mask;
+        self.known_free.update(|free| free.saturating_sub(values.len()));
         let slots = self.producer.write_chunk_uninit(values.len());
         let slots = slots.expect("a writer looks for room before it takes input");
         slots.fill_from_iter(values.inspect(move |_| {
@@ -116,7 +129,7 @@ impl<T> Writer<T> {
     /// invariant 3).
     #[inline(always)]
     pub fn push(&mut self, value: T) {
-        self.prefetch();
+        self.begin_push();
         let pushed = self.producer.push(value).is_ok();
         assert!(pushed, "a writer looks for room before it takes input");
         self.announce();
@@ -155,7 +168,7 @@ impl<T> Writer<T> {
     where
         T: Default,
     {
-        self.prefetch();
+        self.begin_push();
         let slot = self.producer.write_chunk(1);
         let mut slot = slot.expect("a writer looks for room before it takes input");
         write(&mut slot.as_mut_slices().0[0]);
@@ -164,8 +177,9 @@ impl<T> Writer<T> {
     }
 
     #[inline(always)]
-    fn prefetch(&mut self) {
+    fn begin_push(&mut self) {
         change_count::note(true);
+        self.known_free.update(|free| free.saturating_sub(1));
         self.prefetched = (self.prefetched + 1) & self.mask;
         gavel_simd::prefetch_next::<T>(self.first_address + self.prefetched * size_of::<T>());
     }

@@ -63,8 +63,11 @@ impl WatermarkWriter {
     /// If `to` lies before the present position.
     #[inline]
     pub fn raise(&mut self, to: LogPosition) {
-        assert!(to >= self.at, "a watermark never falls");
-        if to.generation != self.at.generation {
+        if to.generation == self.at.generation {
+            assert!(to.index >= self.at.index, "a watermark never falls");
+        } else {
+            core::hint::cold_path();
+            assert!(to.generation > self.at.generation, "a watermark never falls");
             self.line.newest.store(to.generation, Ordering::Relaxed);
         }
         change_count::note(to != self.at);

@@ -84,7 +84,7 @@ impl Default for ReportCounts {
 }
 
 impl ReportCounts {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn count(&mut self, report: &Report) {
         match ReportKind::from_code(report.kind) {
             Some(ReportKind::New) => self.new += 1,

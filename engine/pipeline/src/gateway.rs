@@ -297,7 +297,7 @@ impl<P: Ingress> Agent for Gateway<P> {
         "gateway"
     }
 
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self, _: Nanos) -> Nanos {
         let handler = &mut self.handler;
         if !handler.woken.is_empty() || handler.has_turns() || handler.has_control_input() {

@@ -70,6 +70,13 @@ pub struct SequencerLinks {
     pub ticks: Reader<Nanos>,
 }
 
+impl SequencerLinks {
+    #[inline(always)]
+    fn have_input(&self) -> bool {
+        !(self.gateway.is_empty() && self.control.is_empty() && self.ticks.is_empty())
+    }
+}
+
 /// Stamps commands.
 #[derive(Debug)]
 pub struct Sequencer {
@@ -296,8 +303,11 @@ impl Sequencer {
                 command: Command { received: command.received.min(received_max), ..*command },
             };
             if let [lone] = &commands[..count] {
-                let record = record_of((0, lone));
-                replicator.into_iter().chain([journal, executor]).for_each(|it| it.push(record));
+                if let Some(replicator) = replicator {
+                    replicator.push(record_of((0, lone)));
+                }
+                journal.push(record_of((0, lone)));
+                executor.push(record_of((0, lone)));
                 return 1;
             }
             let records = commands[..count].iter().enumerate().map(record_of);
@@ -320,7 +330,7 @@ impl Sequencer {
         let Some(mut member) = self.member.take() else { return 0 };
         member.executes_ahead = self.mono >= Some(member.executes_ahead_from);
         let work = member.take_part(self);
-        self.member = Some(member);
+        assert!(self.member.replace(member).is_none(), "its place has stayed empty");
         work
     }
 
@@ -409,7 +419,10 @@ impl Sequencer {
 /// `time` and `time_max`.
 #[inline]
 fn time_of(commands: &[Command], time: Nanos, time_max: Nanos) -> Nanos {
-    let latest = commands.iter().fold(time, |latest, it| latest.max(it.received));
+    let latest = match commands {
+        [lone] => time.max(lone.received),
+        _ => commands.iter().fold(time, |latest, it| latest.max(it.received)),
+    };
     if latest <= time_max { latest } else { time }
 }
 
@@ -418,16 +431,24 @@ impl Agent for Sequencer {
         "sequencer"
     }
 
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self, now: Nanos) -> Nanos {
-        let SequencerLinks { gateway, control, ticks, .. } = &self.links;
-        if !(gateway.is_empty() && control.is_empty() && ticks.is_empty()) {
+        if self.links.have_input() {
             return AT_ONCE;
         }
         self.member.as_ref().map_or(NEVER, |member| member.due_at(now)).min(self.timer_at)
     }
 
     fn duty_cycle(&mut self, now: Now) -> usize {
+        if !self.links.have_input()
+            && now.mono < self.timer_at
+            && let Some(member) = self.member.as_mut().filter(|it| it.awaits_only_commit())
+        {
+            member.look_at_commit();
+            member.tell_decided(self.end.next);
+            self.timer_at = if member.is_polling() { AT_ONCE } else { self.timer_at };
+            return 0;
+        }
         if self.member.as_ref().is_some_and(|member| member.follows()) {
             // A follower resets log time to its last record, so that a wrong clock reading has no
             // effect once the clock is corrected.

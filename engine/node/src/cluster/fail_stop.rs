@@ -24,23 +24,28 @@ impl Agent for FailStop {
         self.0.name()
     }
 
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self, now: Nanos) -> Nanos {
         self.0.due_at(now)
     }
 
-    #[inline]
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
         let work = self.0.duty_cycle(now);
         if let Some(fault) = self.0.fault() {
-            allocation_guard::mark_cold();
-            self.1.remove();
-            event!(ReplicationFailed, "{}", describe(fault));
-            events::finish();
-            std::process::exit(i32::from(status_of(fault)));
+            fail_stop(fault, &self.1);
         }
         work
     }
+}
+
+#[cold]
+fn fail_stop(fault: &ReplicatorFault, ready: &ReadyFile) -> ! {
+    allocation_guard::mark_cold();
+    ready.remove();
+    event!(ReplicationFailed, "{}", describe(fault));
+    events::finish();
+    std::process::exit(i32::from(status_of(fault)));
 }
 
 /// The exit status for a fault. A log that does not fit the configuration gets the same status as

@@ -59,6 +59,7 @@ impl<S: LogStore> LogStore for DiskFullRelay<S> {
         self.store.is_serial()
     }
 
+    #[inline(always)]
     fn buffer(&mut self, id: BufferId) -> &mut [u8] {
         self.store.buffer(id)
     }
@@ -71,9 +72,11 @@ impl<S: LogStore> LogStore for DiskFullRelay<S> {
         self.store.prepare(segment, free_below);
     }
 
+    #[inline(always)]
     fn poll(&mut self) -> Option<LogDone> {
         if self.withheld.is_none() {
             match self.store.poll()? {
+                LogDone::Written(write) => return Some(LogDone::Written(write)),
                 LogDone::PrepareFailed(segment, why) if why.kind == StoreFaultKind::Full => {
                     self.withheld = Some((segment, why.facts));
                 }

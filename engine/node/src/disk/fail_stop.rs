@@ -17,12 +17,12 @@ impl<S: LogStore> Agent for FailStop<S> {
         self.0.name()
     }
 
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self, now: Nanos) -> Nanos {
         self.0.due_at(now)
     }
 
-    #[inline]
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
         let work = self.0.duty_cycle(now);
         if let Some(fault) = self.0.fault() {

@@ -4,7 +4,7 @@
 //! Invariants: no lock, allocation or system call; a sample that finds no room is skipped.
 //! Not here: what each agent's sample holds (hot_thread_counters.rs).
 
-use gavel_contract::{AT_ONCE, Agent, Now};
+use gavel_contract::{AT_ONCE, Agent, NEVER, Now};
 use gavel_link::{Reader, Writer, ring};
 use gavel_types::Nanos;
 
@@ -67,7 +67,7 @@ impl<T> Feed<T> {
 
 impl<O, T> Probe<O, T> {
     pub(crate) fn attach<A>(self, agent: A) -> Probed<A, O, T> {
-        Probed { agent, probe: self, due: Nanos(0), busy_since: None, busy_ns: 0 }
+        Probed { agent, probe: self, due: Nanos(0), busy_since: NEVER, busy_ns: 0 }
     }
 }
 
@@ -75,7 +75,8 @@ pub(crate) struct Probed<A, O, T> {
     agent: A,
     probe: Probe<O, T>,
     due: Nanos,
-    busy_since: Option<Nanos>,
+    /// The start of the last turn with work, until the next turn has begun; else `NEVER`.
+    busy_since: Nanos,
     busy_ns: u64,
 }
 
@@ -96,19 +97,19 @@ impl<A: Agent, O: Observer<A, Counts = T>, T> Agent for Probed<A, O, T> {
         self.agent.name()
     }
 
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self, now: Nanos) -> Nanos {
-        if let Some(since) = self.busy_since.take_if(|since| *since < now) {
-            self.busy_ns += now.since(since);
+        if self.busy_since < now {
+            self.busy_ns += now.0 - std::mem::replace(&mut self.busy_since, NEVER).0;
         }
         if self.probe.observer.has_input() { AT_ONCE } else { self.agent.due_at(now).min(self.due) }
     }
 
-    #[inline]
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
         let work = self.agent.duty_cycle(now);
         if work > 0 {
-            self.busy_since = Some(now.mono);
+            self.busy_since = now.mono;
         }
         let own_work = usize::from(self.probe.observer.has_input());
         if self.probe.is_on || O::IS_NEEDED {

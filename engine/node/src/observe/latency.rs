@@ -14,7 +14,7 @@
 use gavel_api::histogram::Histogram;
 use gavel_api::model::StageLatency;
 use gavel_io::clock::SystemClock;
-use gavel_link::{Reader, Writer, touched_ring};
+use gavel_link::{Recent, RecentWriter, recent};
 use gavel_types::{Index, Nanos};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ const STAGES: [&str; 9] =
 const HOPS: usize = 7;
 /// Most samples per tick of the monitor: about 2,000 a second.
 const SAMPLES_PER_TICK_MAX: u64 = 200;
-/// Capacity of each hop's ring of spans, and of its queue of spans that wait to be joined.
+/// Capacity of each hop's table of spans, and of its queue of spans that wait to be joined.
 const SPANS_MAX: usize = 2_048;
 /// Percentiles cover the last one to two windows of this length.
 const WINDOW_NS: u64 = 10_000_000_000;
@@ -46,6 +46,14 @@ struct Span {
     ended: Nanos,
 }
 
+const SPAN_WORDS: usize = 6;
+
+impl Span {
+    fn from_words([first, last, offset, stride, began, ended]: [u64; SPAN_WORDS]) -> Self {
+        Self { first, last, offset, stride, began: Nanos(began), ended: Nanos(ended) }
+    }
+}
+
 struct Sampling {
     /// Written by the monitor.
     stride: AtomicU64,
@@ -57,7 +65,9 @@ struct Sampling {
 
 /// Records the timestamps of one hop, on the hot thread.
 pub(super) struct Stamper {
-    spans: Writer<Span>,
+    spans: RecentWriter,
+    /// The number of spans so far, which is also the tag of the last.
+    pushed: u64,
     sampling: Arc<Sampling>,
     clock: SystemClock,
     position: u64,
@@ -72,11 +82,11 @@ pub(crate) fn links(clock: &SystemClock) -> ([Stamper; HOPS], Latency) {
         Arc::new(Sampling { stride: 1.into(), offset: 0.into(), is_standby: false.into() });
     let mut hops = Vec::new();
     let stampers = std::array::from_fn(|_| {
-        let (spans, ring) = touched_ring(SPANS_MAX, Span::default());
-        hops.push(Hop { ring, spans: VecDeque::new() });
+        let spans = recent(SPANS_MAX, SPAN_WORDS);
+        hops.push(Hop { table: spans.reader().clone(), taken: 0, spans: VecDeque::new() });
         let sampling = Arc::clone(&sampling);
         let clock = clock.clone();
-        Stamper { spans, sampling, clock, position: 0, offset: 0, stride: 1, next: 0 }
+        Stamper { spans, pushed: 0, sampling, clock, position: 0, offset: 0, stride: 1, next: 0 }
     });
     let stages = std::array::from_fn(|_| Stage::new());
     (stampers, Latency { hops, sampling, stages, applied: None, window_began: Nanos(0) })
@@ -146,12 +156,17 @@ impl Stamper {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn stamp(&mut self, last: u64, index: u64, began: Nanos) {
         let first = std::mem::replace(&mut self.position, last) + 1;
         if self.is_sampled(index) {
-            self.push(first, index, began, self.clock.mono());
+            self.push_until_now(first, index, began);
         }
+    }
+
+    #[inline(never)]
+    fn push_until_now(&mut self, first: u64, index: u64, began: Nanos) {
+        self.push(first, index, began, self.clock.mono());
     }
 
     #[inline]
@@ -160,24 +175,38 @@ impl Stamper {
     }
 
     /// Pushes the span from `first` to the present position, which is the record at `index`.
-    #[inline(never)]
+    #[inline(always)]
     fn push(&mut self, first: u64, index: u64, began: Nanos, ended: Nanos) {
         let Self { offset, stride, position: last, .. } = *self;
-        self.next = (index - index % stride).saturating_add(stride);
-        if self.spans.has_room(1) {
-            self.spans.push(Span { first, last, offset, stride, began, ended });
+        if stride > 1 {
+            self.next = (index - index % stride).saturating_add(stride);
         }
+        self.put([first, last, offset, stride, began.0, ended.0]);
+    }
+
+    #[inline(always)]
+    fn put(&mut self, words: [u64; SPAN_WORDS]) {
+        self.pushed += 1;
+        self.spans.put_array(self.pushed, self.pushed, words);
     }
 }
 
 struct Hop {
-    ring: Reader<Span>,
+    table: Recent,
+    /// The tag of the last span that was taken from the table.
+    taken: u64,
     spans: VecDeque<Span>,
 }
 
 impl Hop {
     fn drain(&mut self) {
-        while let Some(span) = self.ring.pop() {
+        let mut words = [[0; 8]; SPAN_WORDS];
+        // A higher tag means that the hop has overwritten spans.
+        while let Some(tag) =
+            self.table.read(self.taken + 1, &mut words).filter(|it| *it > self.taken)
+        {
+            self.taken = tag;
+            let span = Span::from_words(words.map(u64::from_le_bytes));
             // The log may have been truncated.
             while self.spans.pop_back_if(|older| older.last >= span.first).is_some() {}
             if self.spans.len() == SPANS_MAX {
@@ -219,7 +248,7 @@ impl Latency {
             self.stages.iter_mut().for_each(Stage::rotate);
         }
         // Drain egress, the last hop, first: the other hops' timestamps for its records are then
-        // already in their rings.
+        // already in their tables.
         self.hops.iter_mut().rev().for_each(Hop::drain);
         while let Some(sent) = self.hops[HOPS - 1].spans.pop_front() {
             let stride = stride.max(sent.stride);
@@ -329,9 +358,7 @@ mod tests {
             (9, 500, 540),
         ];
         for (stamper, (at, began, ended)) in stampers.iter_mut().zip(hops) {
-            let began = Nanos(began);
-            let ended = Nanos(ended);
-            stamper.spans.push(Span { first: at, last: at, offset: 7, stride: 1, began, ended });
+            stamper.put([at, at, 7, 1, began, ended]);
         }
         latency.tick(Index(9), Nanos(0));
         let sums: Vec<_> = latency.report().iter().map(|stage| stage.histogram_ns.sum).collect();
@@ -356,7 +383,7 @@ mod tests {
             journal.reached(index, now);
             egress.sent((index, index), now);
         }
-        assert!(latency.hops.iter().all(|hop| hop.ring.waiting() as u64 <= SAMPLES_PER_TICK_MAX));
+        assert!(stampers.iter().all(|stamper| stamper.pushed <= SAMPLES_PER_TICK_MAX));
         latency.tick(Index(16_201), Nanos(0));
         assert_eq!(latency.report()[0].requests, 8_100);
     }

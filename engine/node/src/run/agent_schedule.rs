@@ -10,11 +10,7 @@
 use gavel_contract::{AT_ONCE, Agent, NEVER, Now};
 use gavel_types::Nanos;
 
-/// The order of a turn. An agent of another name comes last.
-const FLOW: [&str; 6] = ["gateway", "sequencer", "replicator", "journal", "executor", "egress"];
-/// Where data flows against that order: when the first has worked, the second runs next. A standby
-/// so writes an append and acknowledges it in the turn in which it has read it.
-const BACKFLOWS: [(&str, &str); 2] = [("replicator", "sequencer"), ("journal", "replicator")];
+pub(super) type AnyAgent = Box<dyn Agent + Send>;
 
 /// What a turn has done, and when the next has something to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,56 +22,170 @@ pub(super) struct Turn {
     pub(super) timer_at: Nanos,
 }
 
-/// A tile's agents.
-pub(super) struct Schedule {
-    agents: Box<[Box<dyn Agent + Send>]>,
-    /// For each agent, the one that [`BACKFLOWS`] puts behind it.
-    backflows: Box<[Option<usize>]>,
+/// A tile's agents. Their types are known, so that asking one costs no call.
+pub(super) struct Schedule<G, S, R, J, X, E> {
+    pub(super) gateway: Option<G>,
+    pub(super) sequencer: Option<S>,
+    pub(super) replicator: Option<R>,
+    pub(super) journal: Option<J>,
+    pub(super) executor: Option<X>,
+    pub(super) egress: Option<E>,
+    pub(super) feed: Option<AnyAgent>,
 }
 
-impl Schedule {
-    pub(super) fn new(mut agents: Vec<Box<dyn Agent + Send>>) -> Self {
-        let rank = |name| FLOW.iter().position(|it| *it == name).unwrap_or(FLOW.len());
-        agents.sort_by_key(|agent| rank(agent.name()));
-        let backflow = |name| {
-            let (_, to) = BACKFLOWS.iter().find(|(from, _)| *from == name)?;
-            agents.iter().position(|agent| agent.name() == *to)
-        };
-        let backflows = agents.iter().map(|agent| backflow(agent.name())).collect();
-        Self { agents: agents.into(), backflows }
+/// A [`Schedule`] for agents of any type.
+pub(super) type AnySchedule = Schedule<AnyAgent, AnyAgent, AnyAgent, AnyAgent, AnyAgent, AnyAgent>;
+
+impl<G, S, R, J, X, E> Default for Schedule<G, S, R, J, X, E> {
+    fn default() -> Self {
+        Self {
+            gateway: None,
+            sequencer: None,
+            replicator: None,
+            journal: None,
+            executor: None,
+            egress: None,
+            feed: None,
+        }
     }
+}
+
+/// A [`Schedule`], whatever the types of its agents.
+pub(super) trait Turns: Sized {
+    /// Takes out the agents of these names. `None` if it has none of them.
+    fn split_off(&mut self, names: &[&str]) -> Option<Self>;
+
+    fn set_feed(&mut self, feed: AnyAgent);
+
+    fn has_executor(&self) -> bool;
 
     /// Runs the agents that are due at `mono`. It calls `read_utc` once, and only if one is.
-    #[inline]
-    pub(super) fn turn(&mut self, mono: Nanos, read_utc: impl Fn() -> Nanos) -> Turn {
-        let mut utc = None;
-        let mut now = || Now { mono, utc: *utc.get_or_insert_with(&read_utc) };
-        let mut work = 0;
-        let mut timer = (NEVER, 0);
-        for at in 0..self.agents.len() {
-            match self.agents[at].due_at(mono) {
-                AT_ONCE => work += self.run(at, now()),
-                due_at if due_at < timer.0 => timer = (due_at, at),
-                _ => {}
+    fn turn(&mut self, mono: Nanos, read_utc: impl Fn() -> Nanos) -> Turn;
+}
+
+impl<G: Agent, S: Agent, R: Agent, J: Agent, X: Agent, E: Agent> Turns
+    for Schedule<G, S, R, J, X, E>
+{
+    fn split_off(&mut self, names: &[&str]) -> Option<Self> {
+        let mut has_any = false;
+        let mut is_named = |name| {
+            has_any |= names.contains(&name);
+            names.contains(&name)
+        };
+        let taken = Self {
+            gateway: self.gateway.take_if(|it| is_named(it.name())),
+            sequencer: self.sequencer.take_if(|it| is_named(it.name())),
+            replicator: self.replicator.take_if(|it| is_named(it.name())),
+            journal: self.journal.take_if(|it| is_named(it.name())),
+            executor: self.executor.take_if(|it| is_named(it.name())),
+            egress: self.egress.take_if(|it| is_named(it.name())),
+            feed: self.feed.take_if(|it| is_named(it.name())),
+        };
+        has_any.then_some(taken)
+    }
+
+    fn set_feed(&mut self, feed: AnyAgent) {
+        self.feed = Some(feed);
+    }
+
+    fn has_executor(&self) -> bool {
+        self.executor.is_some()
+    }
+
+    #[inline(always)]
+    fn turn(&mut self, mono: Nanos, read_utc: impl Fn() -> Nanos) -> Turn {
+        let mut turn = Runner { mono, read_utc, utc: None, work: 0 };
+        let mut timer = Timer { at: NEVER, agent: 0 };
+        turn.offer(&mut self.gateway, mono, |at| timer.note(at, 0));
+        turn.offer(&mut self.sequencer, mono, |at| timer.note(at, 1));
+        // At a standby data flows backwards twice, so that it writes an append and acknowledges it
+        // in the turn in which it has read it.
+        if turn.offer(&mut self.replicator, mono, |at| timer.note(at, 2)) {
+            turn.offer(&mut self.sequencer, mono, drop);
+        }
+        if turn.offer(&mut self.journal, mono, |at| timer.note(at, 3)) {
+            turn.offer(&mut self.replicator, mono, drop);
+        }
+        turn.offer(&mut self.executor, mono, |at| timer.note(at, 4));
+        turn.offer(&mut self.egress, mono, |at| timer.note(at, 5));
+        turn.offer(&mut self.feed, mono, |at| timer.note(at, 6));
+        if timer.at <= mono {
+            core::hint::cold_path();
+            match timer.agent {
+                0 => turn.run_timer(&mut self.gateway),
+                1 => turn.run_timer(&mut self.sequencer),
+                2 => turn.run_timer(&mut self.replicator),
+                3 => turn.run_timer(&mut self.journal),
+                4 => turn.run_timer(&mut self.executor),
+                5 => turn.run_timer(&mut self.egress),
+                _ => turn.run_timer(&mut self.feed),
             }
         }
-        let (timer_at, at) = timer;
-        if timer_at <= mono {
-            work += self.run(at, now());
+        Turn { work: turn.work, has_run: turn.utc.is_some(), timer_at: timer.at }
+    }
+}
+
+/// The earliest timer so far, and its agent's place in the turn.
+struct Timer {
+    at: Nanos,
+    agent: usize,
+}
+
+impl Timer {
+    #[inline(always)]
+    fn note(&mut self, at: Nanos, agent: usize) {
+        if at < self.at {
+            *self = Self { at, agent };
         }
-        Turn { work, has_run: utc.is_some(), timer_at }
+    }
+}
+
+/// Runs the duty cycles of one turn.
+struct Runner<F> {
+    mono: Nanos,
+    read_utc: F,
+    utc: Option<Nanos>,
+    work: usize,
+}
+
+impl<F: Fn() -> Nanos> Runner<F> {
+    /// Runs an agent if it has input, and otherwise notes its timer. True if it had work.
+    #[inline(always)]
+    fn offer(
+        &mut self,
+        agent: &mut Option<impl Agent>,
+        mono: Nanos,
+        note: impl FnOnce(Nanos),
+    ) -> bool {
+        let Some(agent) = agent else { return false };
+        match agent.due_at(mono) {
+            AT_ONCE => self.run(agent),
+            due_at => {
+                note(due_at);
+                false
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn run_timer(&mut self, agent: &mut Option<impl Agent>) {
+        agent.iter_mut().for_each(|agent| _ = self.run(agent));
     }
 
     #[inline(never)]
-    fn run(&mut self, at: usize, now: Now) -> usize {
-        let work = self.agents[at].duty_cycle(now);
-        if work > 0
-            && let Some(next) = self.backflows[at].map(|next| &mut self.agents[next])
-            && next.due_at(now.mono) == AT_ONCE
-        {
-            return work + next.duty_cycle(now);
-        }
-        work
+    fn run(&mut self, agent: &mut impl Agent) -> bool {
+        let utc = match self.utc {
+            Some(utc) => utc,
+            None => self.read_utc(),
+        };
+        let work = agent.duty_cycle(Now { mono: self.mono, utc });
+        self.work += work;
+        work > 0
+    }
+
+    #[inline(never)]
+    fn read_utc(&mut self) -> Nanos {
+        *self.utc.insert((self.read_utc)())
     }
 }
 
@@ -84,6 +194,8 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
     use std::sync::{Arc, Mutex};
+
+    const FLOW: [&str; 6] = ["gateway", "sequencer", "replicator", "journal", "executor", "egress"];
 
     /// When each agent is due, and the agents that have run.
     type Shared = Arc<Mutex<(BTreeMap<&'static str, Nanos>, Vec<&'static str>)>>;
@@ -113,11 +225,16 @@ mod tests {
         }
     }
 
-    fn schedule(way: &'static [&'static str], due: &[(&'static str, u64)]) -> (Schedule, Shared) {
+    fn schedule(
+        way: &'static [&'static str],
+        due: &[(&'static str, u64)],
+    ) -> (AnySchedule, Shared) {
         let due = due.iter().map(|(name, at)| (*name, Nanos(*at))).collect();
         let shared = Shared::new(Mutex::new((due, Vec::new())));
-        let stage = |name| Box::new(Stage { name, way, shared: shared.clone() }) as _;
-        (Schedule::new(FLOW.into_iter().rev().map(stage).collect()), shared)
+        let [gateway, sequencer, replicator, journal, executor, egress] =
+            FLOW.map(|name| Some(Box::new(Stage { name, way, shared: shared.clone() }) as _));
+        let feed = None;
+        (Schedule { gateway, sequencer, replicator, journal, executor, egress, feed }, shared)
     }
 
     #[test]

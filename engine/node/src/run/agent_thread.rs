@@ -5,10 +5,9 @@
 //! Not here: which agents a turn runs (agent_schedule.rs); how a tile waits for work
 //! (idle_strategy.rs).
 
-use super::agent_schedule::Schedule;
+use super::agent_schedule::Turns;
 use super::idle_strategy::Idler;
 use gavel_config::{Idle, Tile, TileCpu};
-use gavel_contract::Agent;
 use gavel_io::clock::SystemClock;
 use gavel_io::{allocation_guard, cpu};
 use std::sync::Arc;
@@ -59,7 +58,7 @@ impl Drop for AbortOnPanic {
 /// them on the caller's CPUs.
 pub(super) fn start(
     (tile, any_cpus): (&Tile, Option<Vec<usize>>),
-    agents: Vec<Box<dyn Agent + Send>>,
+    mut agents: Box<impl Turns + Send + 'static>,
     clock: SystemClock,
     stop: Arc<AtomicBool>,
     mut idler: Idler,
@@ -85,20 +84,20 @@ pub(super) fn start(
         if !spins {
             cpu::shorten_slice();
         }
-        if agents.iter().any(|agent| agent.name() == "executor") {
+        if agents.has_executor() {
             crate::poison::crash_report::runs_executor();
         }
-        let mut schedule = Schedule::new(agents);
         let _end = AbortOnPanic;
         allocation_guard::mark_hot();
-        run(&mut schedule, &clock, &mut idler, &stop, &published);
+        run(&mut *agents, &clock, &mut idler, &stop, &published);
         allocation_guard::mark_cold();
     })?;
     Ok(Running { name: tile.name.clone(), handle, progress })
 }
 
+#[inline(never)]
 fn run(
-    schedule: &mut Schedule,
+    schedule: &mut impl Turns,
     clock: &SystemClock,
     idler: &mut Idler,
     stop: &AtomicBool,

@@ -5,6 +5,7 @@
 //! delays no heartbeat.
 //! Not here: the service's protocol; the admin API, which such a node does not have.
 
+use super::agent_schedule::AnySchedule;
 use super::idle_strategy::Idler;
 use super::main_loop::{Life, Serving};
 use super::recover::{Recovered, Storage};
@@ -106,11 +107,12 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     let service = service(Hosted { replica, clock: clock.clone(), control, diagnosis })?;
     let address = service.address();
     let waker = service.waker();
-    let agents: Vec<Box<dyn Agent + Send>> = vec![
-        Box::new(probes.replicator.attach(replicator)),
-        Box::new(Waking { sequencer, reads, waker, seen: Default::default() }),
-        Box::new(FailStop(journal, Arc::clone(&storage.ready))),
-    ];
+    let agents = Box::new(AnySchedule {
+        sequencer: Some(Box::new(Waking { sequencer, reads, waker, seen: Default::default() })),
+        replicator: Some(Box::new(probes.replicator.attach(replicator))),
+        journal: Some(Box::new(FailStop(journal, Arc::clone(&storage.ready)))),
+        ..AnySchedule::default()
+    });
     let place = &start.topology.tiles[0];
     let idler =
         Idler::new(place.idle, Sleeper::new(&readiness).ok()).without_polling().fitted_to_build();

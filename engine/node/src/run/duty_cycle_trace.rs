@@ -3,7 +3,7 @@
 //! Off without `--trace FILE`: tracing costs two clock reads a cycle.
 
 use gavel_api::lock;
-use gavel_contract::{Agent, Clock, Now};
+use gavel_contract::{Agent, Now};
 use gavel_io::clock::SystemClock;
 use gavel_types::Nanos;
 use std::path::Path;
@@ -22,20 +22,16 @@ pub(crate) struct Trace {
     clock: SystemClock,
 }
 
-/// An agent whose cycles are timed.
+/// An agent whose cycles are timed, if there is a trace.
 pub(crate) struct Traced<A: Agent> {
     agent: A,
     cycles: Vec<(u64, u64)>,
-    trace: Trace,
+    trace: Option<Trace>,
 }
 
 impl Trace {
     pub(crate) fn new(clock: &SystemClock) -> Self {
         Self { cycles: Arc::default(), clock: clock.clone() }
-    }
-
-    pub(crate) fn of<A: Agent>(&self, agent: A) -> Traced<A> {
-        Traced { agent, cycles: Vec::with_capacity(CYCLES_MAX), trace: self.clone() }
     }
 
     /// Writes a line `agent,start_ns,end_ns` for every cycle, in the order of their starts.
@@ -47,20 +43,37 @@ impl Trace {
     }
 }
 
+impl<A: Agent> Traced<A> {
+    pub(crate) fn new(agent: A, trace: Option<&Trace>) -> Self {
+        let cycles = Vec::with_capacity(trace.map_or(0, |_| CYCLES_MAX));
+        Self { agent, cycles, trace: trace.cloned() }
+    }
+
+    /// The monotone time, if there is a trace.
+    #[inline(always)]
+    fn time(&self) -> Option<u64> {
+        let trace = self.trace.as_ref()?;
+        core::hint::cold_path();
+        Some(trace.clock.mono().0)
+    }
+}
+
 impl<A: Agent> Agent for Traced<A> {
     fn name(&self) -> &'static str {
         self.agent.name()
     }
 
+    #[inline(always)]
     fn due_at(&mut self, now: Nanos) -> Nanos {
         self.agent.due_at(now)
     }
 
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
-        let start = self.trace.clock.now().mono.0;
+        let start = self.time();
         let work = self.agent.duty_cycle(now);
-        if work > 0 && self.cycles.len() < CYCLES_MAX {
-            self.cycles.push((start, self.trace.clock.now().mono.0));
+        if let Some(start) = start.filter(|_| work > 0 && self.cycles.len() < CYCLES_MAX) {
+            self.cycles.extend(self.time().map(|end| (start, end)));
         }
         work
     }
@@ -68,7 +81,9 @@ impl<A: Agent> Agent for Traced<A> {
 
 impl<A: Agent> Drop for Traced<A> {
     fn drop(&mut self) {
-        let named = self.cycles.iter().map(|(start, end)| (*start, *end, self.agent.name()));
-        lock(&self.trace.cycles).extend(named);
+        if let Some(trace) = &self.trace {
+            let named = self.cycles.iter().map(|(start, end)| (*start, *end, self.agent.name()));
+            lock(&trace.cycles).extend(named);
+        }
     }
 }

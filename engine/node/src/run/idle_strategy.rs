@@ -78,7 +78,7 @@ impl Idler {
     }
 
     /// Called after every turn, which began at `now`: spins, yields or sleeps if there was no work.
-    #[inline]
+    #[inline(always)]
     pub(super) fn after_turn(&mut self, turn: Turn, now: Nanos) {
         match self.kind {
             Idle::Park => self.park(turn, now),
@@ -88,6 +88,7 @@ impl Idler {
         }
     }
 
+    #[inline(never)]
     fn park(&mut self, turn: Turn, now: Nanos) {
         match (self.next_step(turn, now), &mut self.sleeper) {
             (Step::Turn, _) => {}

@@ -6,10 +6,11 @@
 //! Limits: `STOP_GRACE` for clients to be told that the node stops; `STOP_WRITE_WAIT`.
 //! Not here: agents (gavel-pipeline), ports (gavel-io).
 
+use super::agent_schedule::{Schedule, Turns};
 use super::archiving::Archiving;
 use super::banner::{Banner, Times};
 use super::clock_and_disk_monitor::Watch;
-use super::duty_cycle_trace::Trace;
+use super::duty_cycle_trace::{Trace, Traced};
 use super::feed_thread_placement::{self, FEED, News, Waker};
 use super::idle_strategy::Idler;
 use super::main_loop::{Life, Serving, reexec};
@@ -36,7 +37,7 @@ use crate::venue::configured_reference_data::Found;
 use crate::void_poison_record::startup::{self, Next};
 use gavel_book::Book;
 use gavel_config::{HotAlloc, Tile};
-use gavel_contract::{Agent, Clock};
+use gavel_contract::Clock;
 use gavel_io::ed25519_auth::Ed25519;
 use gavel_io::tcp::{TcpEgress, TcpIngress};
 use gavel_io::thread_wakeup::{self, Sleeper};
@@ -144,18 +145,20 @@ fn run(
     let (replicator, mut member) = member.unzip();
     let trace = start.trace.as_ref().map(|_| Trace::new(&life.clock));
     let (probes, readers) = crate::observe::probes(&life.clock, listener.is_some());
-    let mut agents = vec![
-        boxed(probes.gateway.attach(gateway), trace.as_ref()),
-        boxed(probes.sequencer.attach(sequencer), trace.as_ref()),
-        boxed(probes.journal.attach(FailStop(journal, Arc::clone(ready))), trace.as_ref()),
-        boxed(probes.executor.attach(executor), trace.as_ref()),
-        boxed(probes.egress.attach(egress), trace.as_ref()),
-    ];
-    agents.extend(replicator.map(|it| boxed(probes.replicator.attach(it), trace.as_ref())));
     let news = News::of(&handles);
     let feed = feed.zip(handles.feed.take()).map(|(sockets, links)| sockets.attach(links, address));
     let (feed, servers) = feed.unzip();
-    agents.extend(feed.map(|it| boxed(it, trace.as_ref())));
+    let traced = trace.as_ref();
+    let journal = FailStop(journal, Arc::clone(ready));
+    let agents = Schedule {
+        gateway: Some(Traced::new(probes.gateway.attach(gateway), traced)),
+        sequencer: Some(Traced::new(probes.sequencer.attach(sequencer), traced)),
+        replicator: replicator.map(|it| Traced::new(probes.replicator.attach(it), traced)),
+        journal: Some(Traced::new(probes.journal.attach(journal), traced)),
+        executor: Some(Traced::new(probes.executor.attach(executor), traced)),
+        egress: Some(Traced::new(probes.egress.attach(egress), traced)),
+        feed: feed.map(|it| Box::new(Traced::new(it, traced)) as _),
+    };
     // A sleeper lets a tile wait for I/O readiness. Without one, an idle tile polls for work at
     // short intervals.
     let sleeper = (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok());
@@ -278,14 +281,6 @@ fn wait_for_executor(handles: &Handles, signals: &Signals) {
     {}
 }
 
-/// Boxes an agent for a tile, with tracing of its duty cycles if requested.
-fn boxed(agent: impl Agent + Send + 'static, trace: Option<&Trace>) -> Box<dyn Agent + Send> {
-    match trace {
-        Some(trace) => Box::new(trace.of(agent)),
-        None => Box::new(agent),
-    }
-}
-
 /// Starts the authenticator thread on the housekeeping CPUs.
 fn authenticate(
     Life { start, clock, stop, .. }: &Life<'_>,
@@ -321,27 +316,24 @@ fn follow_reference_data(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpE
 /// Starts the tiles with their agents, one at a time. Returns once every tile's thread is set up.
 fn start_tiles(
     life: &Life<'_>,
-    mut agents: Vec<Box<dyn Agent + Send>>,
+    mut agents: impl Turns + Send + 'static,
     mut sleeper: Option<Sleeper>,
     news: Option<News>,
 ) -> Result<Vec<agent_thread::Running>, Failure> {
     let topology = &life.start.topology;
     let mut tiles = Vec::new();
-    if let Some((news, (tile, idler))) = news.zip(feed_thread_placement::tile(topology)) {
-        let feed = agents.extract_if(.., |agent| agent.name() == FEED).collect();
-        let running = start_tile(life, &tile, feed, idler)?;
-        agents.push(Box::new(Waker(news, running.thread())));
+    if let Some((news, (tile, idler))) = news.zip(feed_thread_placement::tile(topology))
+        && let Some(feed) = agents.split_off(&[FEED])
+    {
+        let running = start_tile(life, &tile, Box::new(feed), idler)?;
+        agents.set_feed(Box::new(Waker(news, running.thread())));
         tiles.push(running);
     }
     for tile in &topology.tiles {
-        let mut mine = Vec::new();
-        for name in topology.agents_of(tile) {
-            // A node may have no replicator, and no feed.
-            mine.extend(agents.extract_if(.., |agent| agent.name() == name));
-        }
-        if !mine.is_empty() {
+        // A node may have no replicator, and no feed.
+        if let Some(mine) = agents.split_off(&topology.agents_of(tile)) {
             let idler = Idler::new(tile.idle, sleeper.take()).fitted_to_build();
-            tiles.push(start_tile(life, tile, mine, idler)?);
+            tiles.push(start_tile(life, tile, Box::new(mine), idler)?);
         }
     }
     Ok(tiles)
@@ -350,7 +342,7 @@ fn start_tiles(
 fn start_tile(
     Life { start, clock, stop, .. }: &Life<'_>,
     tile: &Tile,
-    agents: Vec<Box<dyn Agent + Send>>,
+    agents: Box<impl Turns + Send + 'static>,
     idler: Idler,
 ) -> Result<agent_thread::Running, Failure> {
     let (placed_in, placed) = mpsc::sync_channel(1);

@@ -119,6 +119,7 @@ fn notify(state: &[NotifyState<'_>]) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::run::agent_schedule::AnySchedule;
     use gavel_config::{Idle, Tile, TileCpu};
     use gavel_contract::{Agent, Now};
     use gavel_io::clock::SystemClock;
@@ -145,7 +146,7 @@ mod tests {
         let (clock, stop) = (SystemClock::new(), Arc::new(AtomicBool::new(false)));
         let tile = crate::run::agent_thread::start(
             (&tile, None),
-            vec![Box::new(Stuck(stuck))],
+            Box::new(AnySchedule { feed: Some(Box::new(Stuck(stuck))), ..Default::default() }),
             clock,
             Arc::clone(&stop),
             crate::run::idle_strategy::Idler::new(tile.idle, None),

@@ -381,6 +381,7 @@ impl Link {
 
     /// True if the retransmission sends next. Live reports continue while its first frame is being
     /// fetched, unless they need pages too: then the retransmission goes first.
+    #[inline]
     fn is_resends_turn(&self) -> bool {
         self.resend.is_some_and(|resend| {
             resend.announce.is_none()
@@ -390,6 +391,7 @@ impl Link {
     }
 
     /// True if the connection's page belongs to this flow and continues at `cursor`.
+    #[inline]
     fn page_for(&self, wanted: Flow, cursor: &Cursor) -> bool {
         self.page.as_ref().is_some_and(|(flow, page)| *flow == wanted && cursor.is_at(page))
     }

@@ -450,7 +450,7 @@ impl<P: Port> Agent for Egress<P> {
         "egress"
     }
 
-    #[inline]
+    #[inline(always)]
     fn due_at(&mut self, _: Nanos) -> Nanos {
         let is_released = |report: &Report| {
             report.stamp.index <= self.links.release.index() || planted!(self, ReleaseIgnored)
@@ -460,6 +460,7 @@ impl<P: Port> Agent for Egress<P> {
         if has_input { AT_ONCE } else { self.timer_at }
     }
 
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
         let now = now.mono;
         self.now = now;

@@ -30,6 +30,7 @@ impl<P: Port> Egress<P> {
         self.released
     }
 
+    #[inline(always)]
     pub(super) fn take_reports(&mut self, now: Nanos) -> usize {
         let release = self.links.release.index();
         self.release_max = self.release_max.max(release);
@@ -50,6 +51,24 @@ impl<P: Port> Egress<P> {
         let is_released = |report: &&Report| report.stamp.index <= release;
         let Some(first) = self.links.reports.peek().filter(is_released) else { return 0 };
         let first = first.stamp.index;
+        if self.links.reports.waiting() > 1 {
+            return self.take_runs((first, release), &stamps, now);
+        }
+        let lone = self.links.reports.pop().expect("it was peeked at");
+        self.take(&lone, &stamps, now);
+        self.released = Some((first, first));
+        1
+    }
+
+    /// Takes the reports from the record `first` on, as far as `release`.
+    #[inline(never)]
+    fn take_runs(
+        &mut self,
+        (first, release): (Index, Index),
+        stamps: &Stamps,
+        now: Nanos,
+    ) -> usize {
+        let is_released = |report: &&Report| report.stamp.index <= release;
         let mut taken = 0;
         // The ring leaves `self` for a moment, so that its reports can be read in place.
         let stand_in = self.stand_in.take().expect("the stand-in is put back below");
@@ -63,7 +82,7 @@ impl<P: Port> Egress<P> {
                 {
                     self.windows.prefetch_end(ahead.session);
                 }
-                self.take(report, &stamps, now);
+                self.take(report, stamps, now);
                 self.released = Some((first, report.stamp.index));
                 count += 1;
             }
@@ -78,7 +97,7 @@ impl<P: Port> Egress<P> {
         taken
     }
 
-    #[inline]
+    #[inline(always)]
     fn take(&mut self, report: &Report, stamps: &Stamps, now: Nanos) {
         if report.stamp.index < self.live_from {
             self.restore(report);
@@ -210,6 +229,7 @@ impl<P: Port> Egress<P> {
     }
 
     /// Encodes a sequenced report into its session's window, once all its parts are here.
+    #[inline(always)]
     pub(super) fn store(&mut self, report: &Report, stamps: &Stamps) {
         if report.parts == 1 && report.kind < ReportKind::Instrument.code() {
             append(&mut self.windows, core::slice::from_ref(report), stamps);

@@ -194,6 +194,7 @@ impl Windows {
     }
 
     /// Oldest number that can still be sent; equal to [`Windows::next`] if there is none.
+    #[inline]
     pub(super) fn oldest(&self, slot: SessionSlot) -> ReportNo {
         let chain = &self.chains[slot.0 as usize];
         if chain.head == NONE { chain.next } else { self.chunks[chain.head as usize].first }
@@ -345,12 +346,14 @@ impl Windows {
     }
 
     /// Bytes appended to the session's flow that the cursor has not passed.
+    #[inline]
     pub(super) fn lag_bytes(&self, slot: SessionSlot, cursor: &Cursor) -> u64 {
         self.chains[slot.0 as usize].total_bytes - cursor.passed_bytes
     }
 
     /// The bytes at the cursor, up to the end of its chunk; empty at the end of the flow. None if
     /// the cursor fell out of the window.
+    #[inline(always)]
     pub(super) fn pending(&self, slot: SessionSlot, cursor: &mut Cursor) -> Option<&[u8]> {
         if cursor.number == self.next(slot) {
             return Some(&[]);
@@ -403,6 +406,7 @@ impl Windows {
     }
 
     /// Makes the cursor point into the chunk that holds its frame.
+    #[inline(always)]
     fn settle(&self, slot: SessionSlot, cursor: &mut Cursor) -> Option<()> {
         if cursor.number < self.oldest(slot) {
             return None;
@@ -410,6 +414,7 @@ impl Windows {
         let stale =
             cursor.chunk == NONE || self.chunks[cursor.chunk as usize].epoch != cursor.epoch;
         if stale || cursor.offset_bytes == self.chunks[cursor.chunk as usize].used_bytes {
+            core::hint::cold_path();
             // The chunk ended, or was taken away after the cursor had left it.
             assert!(cursor.into_bytes == 0, "a frame lies whole inside a chunk");
             let next = if stale { NONE } else { self.chunks[cursor.chunk as usize].next };
@@ -425,6 +430,7 @@ impl Windows {
     }
 
     /// Moves the cursor over bytes that were sent.
+    #[inline(always)]
     pub(super) fn advance(&self, slot: SessionSlot, cursor: &mut Cursor, bytes: usize) {
         cursor.passed_bytes += bytes as u64;
         let chunk = self.chunks[cursor.chunk as usize];

@@ -26,7 +26,7 @@ const DEFERRED_CYCLES: usize = 32;
 
 impl<P: Port> Egress<P> {
     /// Gives a connection a turn in this duty cycle.
-    #[inline]
+    #[inline(always)]
     pub(super) fn mark(&mut self, at: u32) {
         if !core::mem::replace(&mut self.conns[at as usize].is_dirty, true) {
             self.dirty.push_back(at);

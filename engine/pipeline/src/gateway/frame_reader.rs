@@ -72,11 +72,12 @@ pub(super) fn long_buffers() -> (Box<[u8]>, Vec<Box<[u8]>>) {
 impl<P: Ingress> Handler<P> {
     /// Reads until there is something to handle: a whole frame, bytes that cannot become one, or
     /// the end of the stream. Returns false if the transport runs out of bytes before that.
-    #[inline]
+    #[inline(always)]
     pub(super) fn read_frame(&mut self, conn: &mut Conn) -> bool {
         while !conn.input.has_frame() {
             if !self.read(conn) {
                 if conn.life == Life::Draining {
+                    core::hint::cold_path();
                     self.note_arrival(conn, self.port.time());
                     conn.last_read = LastRead::End;
                     break;

@@ -183,6 +183,7 @@ impl Member {
         }
     }
 
+    #[inline]
     pub(super) fn follows(&self) -> bool {
         self.role == Role::Follows
     }
@@ -203,12 +204,19 @@ impl Member {
 
     /// True while something waits that no input announces: room in a ring, or the time from which
     /// a leader executes ahead.
+    #[inline]
     pub(super) fn is_polling(&self) -> bool {
         self.heard.is_some()
             || self
                 .tail
                 .front()
                 .is_some_and(|next| self.role != Role::Follows || next.stamp.index <= self.commit)
+    }
+
+    /// True if the replicator has nothing for this leader but, perhaps, a new commit index.
+    #[inline]
+    pub(super) fn awaits_only_commit(&self) -> bool {
+        self.role == Role::Leads && !self.is_over && self.links.replicator.inputs.is_empty()
     }
 
     /// Runs one duty cycle; `log` is the sequencer that owns this state.
@@ -229,12 +237,12 @@ impl Member {
             Role::Leads => self.stamp_commands(log),
             Role::Follows | Role::Begins => self.discard(log),
         };
-        self.tell_decided(log);
+        self.tell_decided(log.end.next);
         work
     }
 
     #[inline]
-    fn look_at_commit(&mut self) {
+    pub(super) fn look_at_commit(&mut self) {
         if self.heard.is_none() {
             let commit = self.links.replicator.commit.index();
             if commit > self.commit {
@@ -293,6 +301,7 @@ impl Member {
     }
 
     /// True if every output has space for the effects of one replicator input.
+    #[inline(always)]
     fn has_room(&self, log: &Sequencer) -> bool {
         log.links.journal.has_room(1)
             && self.links.replicator.records.has_room(1)
@@ -369,6 +378,10 @@ impl Member {
         {
             let record = *record;
             self.hand(&record, log);
+            if self.tail.get(1).is_none_or(|next| next.stamp.index > limit) {
+                self.tail.pop_front();
+                return given + 1;
+            }
             // The rest of the record's term needs no notice to egress, and so goes as a run.
             let rest = &self.tail.as_slices().0[1..];
             let is_due =
@@ -381,11 +394,12 @@ impl Member {
         given
     }
 
+    #[inline(always)]
     fn can_hand(&self, log: &Sequencer) -> bool {
         log.links.executor.has_room(1) && self.links.runs.has_room(1)
     }
 
-    #[inline]
+    #[inline(always)]
     fn hand(&mut self, record: &LogRecord, log: &mut Sequencer) {
         let Stamp { index, term, .. } = record.stamp;
         if term != self.given.term {
@@ -432,6 +446,7 @@ impl Member {
         stamped
     }
 
+    #[inline(always)]
     fn keeps_up(&self, log: &Sequencer) -> bool {
         self.has_room(log)
             && (self.tail.is_empty() || !self.executes_ahead)
@@ -491,11 +506,13 @@ impl Member {
         None
     }
 
-    fn tell_decided(&mut self, log: &Sequencer) {
-        let index = self.commit.min(Index(log.end.next.0 - 1));
-        let decided = LogPosition { generation: self.generation, index };
-        if decided > self.links.decided.at() {
-            self.links.decided.raise(decided);
+    /// Publishes the commit index of a log that ends before `next`.
+    #[inline]
+    pub(super) fn tell_decided(&mut self, next: Index) {
+        let index = self.commit.min(Index(next.0 - 1));
+        let told = self.links.decided.at();
+        if self.generation > told.generation || index > told.index {
+            self.links.decided.raise(LogPosition { generation: self.generation, index });
         }
     }
 }
