@@ -187,12 +187,12 @@ impl<P: Ingress> Handler<P> {
             return self.defer_logon(conn);
         }
         let quota = conn.backlog.quota_left(&conn.input, conn.arrival, cutoff);
-        if quota == 0 || conn.is_held && !conn.may_hold_up(cutoff) {
+        if quota == 0 || conn.is_held && !conn.backlog.may_hold_up(cutoff) {
             self.counts.backlogs += 1;
             return Wait::BacklogTurn;
         }
         if conn.is_held {
-            return Wait::Turn;
+            return self.read_while_held(conn);
         }
         self.sequenced_until = self.sequenced_until.max(conn.arrival.time);
         self.budget.begin_turn(quota.min(room));

@@ -1,7 +1,8 @@
 //! Reads a connection up to its next whole frame, and keeps the bytes until they are handled.
 //!
 //! Invariants: a connection is read only while it has no whole order or cancel. So each of those
-//! ends in the last read, and has that read's arrival.
+//! ends in the last read, and has that read's arrival. The exception is an order behind a long mass
+//! cancel, which may get a later one.
 //! Limits: [`READ_BYTES_MAX`]. At most [`LONG_READS_MAX`] connections keep a large buffer of
 //! unhandled input; while that many do, the others read at most [`HELD_BYTES`].
 //! Not here: whose turn it is (arrival_order.rs); what a frame means.

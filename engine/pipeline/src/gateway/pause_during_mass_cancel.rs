@@ -4,7 +4,7 @@
 //!
 //! A held connection that has an order or a cancel waiting keeps its place in the queue, so what
 //! has arrived later waits too. One that has only queries, memos or heartbeats lets others pass.
-//! Behind a request that takes several records, only a cancel keeps its place.
+//! Behind a request that takes several records, orders count like queries.
 //!
 //! Invariants: a hold ends when the executor has answered the request, even if the record is not
 //! durable yet. A held connection is not timed out for silence.
@@ -12,7 +12,7 @@
 //! Not here: when a request counts as answered (executor/long_request_completions.rs).
 
 use super::connection::Wait;
-use super::ready_connections::{has_cancel_first, has_order_or_cancel};
+use super::ready_connections::{has_cancel, has_order_or_cancel};
 use super::{Conn, Gateway, HELD_BYTES, Handler};
 use crate::executor::{Answered, Stage, may_take_steps};
 use alloc::vec;
@@ -68,10 +68,10 @@ impl<P: Ingress> Gateway<P> {
 }
 
 impl Conn {
-    /// True while a held connection may keep later messages of others waiting.
+    /// True if a held connection has a message that keeps later ones of others waiting.
     #[cold]
-    pub(super) fn may_hold_up(&self, cutoff: Nanos) -> bool {
-        self.backlog.may_hold_up(cutoff) && (!self.is_held_long || has_cancel_first(&self.input))
+    pub(super) fn holds_others_up(&self) -> bool {
+        if self.is_held_long { has_cancel(&self.input) } else { has_order_or_cancel(&self.input) }
     }
 }
 
@@ -84,10 +84,10 @@ impl<P: Ingress> Handler<P> {
         }
     }
 
-    /// Reads a held connection up to its next order or cancel, which may follow other messages.
+    /// Reads a held connection up to a message that holds others up, which may follow other messages.
     #[cold]
     pub(super) fn read_while_held(&mut self, conn: &mut Conn) -> Wait {
-        while !has_order_or_cancel(&conn.input) {
+        while !conn.holds_others_up() {
             if conn.input.rest().len() >= HELD_BYTES || !self.read(conn) {
                 return Wait::Completion;
             }

@@ -206,16 +206,12 @@ fn kinds(input: &Input) -> impl Iterator<Item = Kind> {
     })
 }
 
-/// The kind of the first frame that enters, changes or cancels orders or quotes, if that is among
-/// the first [`BACKLOG_QUOTA`].
-fn first_order_or_cancel(input: &Input) -> Option<Kind> {
-    kinds(input).take(BACKLOG_QUOTA).find(|kind| !matches!(kind, Kind::Upkeep | Kind::Other))
-}
-
+/// True if one of the first [`BACKLOG_QUOTA`] frames enters, changes or cancels orders or quotes.
 pub(super) fn has_order_or_cancel(input: &Input) -> bool {
-    first_order_or_cancel(input).is_some()
+    kinds(input).take(BACKLOG_QUOTA).any(|kind| !matches!(kind, Kind::Upkeep | Kind::Other))
 }
 
-pub(super) fn has_cancel_first(input: &Input) -> bool {
-    first_order_or_cancel(input) == Some(Kind::Cancel)
+/// True if one of the first [`BACKLOG_QUOTA`] frames is a cancel.
+pub(super) fn has_cancel(input: &Input) -> bool {
+    kinds(input).take(BACKLOG_QUOTA).any(|kind| kind == Kind::Cancel)
 }

@@ -157,7 +157,9 @@ fn a_firms_cancel_does_not_pass_an_earlier_order_behind_a_mass_cancel() {
 
 #[test]
 fn behind_a_mass_cancel_of_several_records_only_a_cancel_keeps_others_waiting() {
-    for (next, passing) in [(order(), vec![TAKER]), (cancel(), vec![])] {
+    let cases =
+        [(order(), vec![TAKER]), (cancel(), vec![]), ([order(), cancel()].concat(), vec![])];
+    for (next, passing) in cases {
         let mut venue = Venue::new();
         venue.send(MAKER, &[mass_cancel(), memo(), next].concat());
         venue.send(TAKER, &order());
@@ -167,6 +169,21 @@ fn behind_a_mass_cancel_of_several_records_only_a_cancel_keeps_others_waiting() 
         assert_eq!(venue.logged_meanwhile(), passing);
         assert_eq!(venue.logged()[..2], [MAKER, MAKER]);
     }
+}
+
+#[test]
+fn a_cancel_keeps_its_place_behind_an_order_that_has_let_others_pass() {
+    let mut venue = Venue::new();
+    venue.send(MAKER, &[mass_cancel(), order()].concat());
+    assert_eq!(venue.logged_meanwhile(), [MAKER]);
+    let (session, number, _) = venue.unanswered[0];
+    venue.answers.push((session, number, Stage::InSteps));
+    venue.send(TAKER, &order());
+    assert_eq!(venue.logged_meanwhile(), [TAKER]);
+    venue.send(MAKER, &cancel());
+    venue.send(TAKER, &order());
+    assert_eq!(venue.logged_meanwhile(), []);
+    assert_eq!(venue.logged(), [MAKER, MAKER, TAKER]);
 }
 
 #[test]

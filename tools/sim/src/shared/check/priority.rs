@@ -80,7 +80,7 @@ impl Tap {
             self.backlog += if cl_ord_id.is_some() { 1 } else { BACKLOG_QUOTA };
             let holds = message.is_ok_and(|message| holds_its_connection(&message));
             self.has_mass_cancel |= holds;
-            self.may_be_held = holds || self.may_be_held && cl_ord_id.is_none();
+            self.may_be_held = holds || self.may_be_held && (cl_ord_id.is_none() || is_order);
         }
         self.partial.drain(..used);
     }
