@@ -84,7 +84,7 @@ impl<P: Ingress> Handler<P> {
         }
     }
 
-    /// Reads a held connection up to a message that holds others up, which may follow other messages.
+    /// Reads a held connection up to a message that holds others up.
     #[cold]
     pub(super) fn read_while_held(&mut self, conn: &mut Conn) -> Wait {
         while !conn.holds_others_up() {
