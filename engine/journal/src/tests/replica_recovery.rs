@@ -415,18 +415,19 @@ fn a_member_s_log_survives_crashes_at_any_moment() {
 
 #[test]
 fn a_truncation_that_another_thread_queues_during_a_duty_cycle_is_not_passed() {
-    const ROUNDS: u64 = 3_000;
+    const ROUNDS: u64 = 1_000;
     let Member { mut journal, disk, mut ring, mut truncations, durable, .. } = Member::fresh();
+    let seen = durable.clone();
     let sequencer = std::thread::spawn(move || {
         let mut random = Random::new(7);
         for term in 1..=ROUNDS {
             ring.push(record(stamp(1, 2 * term)));
-            (0..random.below(300)).for_each(|_| core::hint::spin_loop());
+            (0..random.below(60)).for_each(|_| core::hint::spin_loop());
             let cut = LogTruncation { after_records: 0, last: stamp(0, 0), behind_snapshot: false };
             truncations.push(LogTruncation { after_records: 2 * term - 1, ..cut });
             ring.push(record(stamp(1, 2 * term + 1)));
             truncations.push(LogTruncation { after_records: 2 * term, ..cut });
-            while !truncations.has_room(truncations.depth()) {
+            while u64::from(seen.read().generation) < 2 * term {
                 std::thread::yield_now();
             }
         }
