@@ -128,8 +128,6 @@ fn checkers_of(bug: &venue::Bug) -> &'static [&'static str] {
         "feed-misses-midnight" | "feed-forgets-crosses" => &["feed", "divergence"],
         name if name.starts_with("feed-") => &["feed"],
         _ if bug.profile == "venue-partial" => &["duties"],
-        // A disk that loses a synced vote file looks like an old copy.
-        "cluster-lying-disk" => &["kept", "recovery", "liveness", "disks"],
         _ if bug.profile == "venue-disks" => &["kept", "recovery", "liveness"],
         _ => &[],
     }
@@ -138,7 +136,13 @@ fn checkers_of(bug: &venue::Bug) -> &'static [&'static str] {
 /// Plants every fourth bug of the venue's table, so that four tests share the work.
 fn find_venue_bugs(first: usize) {
     for bug in venue::BUGS.iter().skip(first).step_by(4) {
-        let checker = find_from_known_seed(Bug::Venue(bug));
+        let checker = match bug.name {
+            // In some runs the lost vote file shows first, as that of an old copy.
+            "cluster-lying-disk" => {
+                find_by(Bug::Venue(bug), 1, |it| ![ASSERTION, "disks"].contains(&it))
+            }
+            _ => find_from_known_seed(Bug::Venue(bug)),
+        };
         let allowed = checkers_of(bug);
         assert!(allowed.is_empty() || allowed.contains(&checker), "{}: {checker}", bug.name);
     }

@@ -2,9 +2,9 @@
 //! node's host.
 //!
 //! A request may be overtaken only if its own connection can have held it back: since the node last
-//! found that connection empty, it has sent a quota of messages, one of another kind, or an order
-//! behind a mass cancel. So may a request that has waited too long behind a mass cancel. Even such
-//! a request overtakes none that was not held back.
+//! found that connection empty, it has sent a quota of messages, or one of another kind. So may an
+//! order behind a mass cancel, and a cancel that has waited too long there. Even such a request
+//! overtakes none that was not held back.
 //!
 //! Inputs -> outputs: the bytes that the network delivered, and when; the log -> a verdict.
 //! Source: docs/concepts/guarantees.md, *Order of arrival*.
@@ -68,16 +68,16 @@ impl Tap {
                 Ok(ClientMessage::Application(Application::NewOrder(_) | Application::Replace(_)))
             );
             // It loses its place if the mass cancel takes several records.
-            if is_order && self.has_mass_cancel {
-                self.backlog += BACKLOG_QUOTA;
-            }
+            let is_held_order = is_order && self.has_mass_cancel;
             captured.extend(self.session.zip(cl_ord_id).map(|id| Captured {
                 id,
                 arrived,
-                may_wait: self.backlog >= BACKLOG_QUOTA,
+                may_wait: self.backlog >= BACKLOG_QUOTA || is_held_order,
                 is_behind_mass_cancel: self.has_mass_cancel,
             }));
             self.backlog += if cl_ord_id.is_some() { 1 } else { BACKLOG_QUOTA };
+            // The 4 KiB that the node reads ahead for a cancel hold half a quota of orders.
+            self.backlog += usize::from(is_held_order);
             let holds = message.is_ok_and(|message| holds_its_connection(&message));
             self.has_mass_cancel |= holds;
             self.may_be_held = holds || self.may_be_held && (cl_ord_id.is_none() || is_order);
