@@ -117,6 +117,8 @@ pub(super) struct Backlog {
     at: Nanos,
     messages: u32,
     weight: u32,
+    /// When these messages first kept others waiting. An earlier stall of the node does not count.
+    holds_up_since: Option<Nanos>,
     /// The last turn has taken a mass quote while other clients were active. An unbroken run of
     /// such long duty cycles would be a surge, for which the journal holds their records back.
     pub(super) skips_turn: bool,
@@ -153,8 +155,8 @@ impl Backlog {
     }
 
     /// True while a held connection may still keep others waiting.
-    pub(super) fn may_hold_up(&self, cutoff: Nanos) -> bool {
-        cutoff.since(self.at) < HOLD_UP_NS_MAX
+    pub(super) fn may_hold_up(&mut self, cutoff: Nanos) -> bool {
+        cutoff.since(*self.holds_up_since.get_or_insert(cutoff)) < HOLD_UP_NS_MAX
     }
 
     /// Counts the messages of a turn, and their weight.
@@ -214,4 +216,17 @@ pub(super) fn has_order_or_cancel(input: &Input) -> bool {
 /// True if one of the first [`BACKLOG_QUOTA`] frames is a cancel.
 pub(super) fn has_cancel(input: &Input) -> bool {
     kinds(input).take(BACKLOG_QUOTA).any(|kind| kind == Kind::Cancel)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stall_before_a_connection_is_held_uses_up_none_of_its_time() {
+        let mut backlog = Backlog { at: Nanos(1), ..Backlog::default() };
+        let held_at = 1 + HOLD_UP_NS_MAX;
+        let cutoffs = [0, HOLD_UP_NS_MAX - 1, HOLD_UP_NS_MAX].map(|ns| Nanos(held_at + ns));
+        assert_eq!(cutoffs.map(|cutoff| backlog.may_hold_up(cutoff)), [true, true, false]);
+    }
 }
