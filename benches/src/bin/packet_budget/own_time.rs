@@ -34,6 +34,9 @@ use std::time::{Duration, Instant};
 const ORDERS: usize = 10_000;
 /// The members find out in this time that datagrams arrive.
 const WARM_UP: Duration = Duration::from_secs(1);
+/// The second acknowledgement of an order arrives in this time. Otherwise it could be taken for the
+/// first of the next order, whose span would then include the standbys' work.
+const GAP: Duration = Duration::from_micros(300);
 const TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY: Duration = Duration::from_millis(100);
 /// Few heartbeats lie between the packets of an order.
@@ -69,6 +72,7 @@ pub(crate) fn measure(gaveld: &Path) -> Result<()> {
         let [mut to_append, mut to_report, mut both] = [(); 3].map(|()| Times::new());
         for _ in 0..ORDERS {
             flow.one_at_a_time(1, drop)?;
+            pause(GAP);
             if let Some([first, second]) = spans(&capture.take()?) {
                 to_append.record(first);
                 to_report.record(second);
