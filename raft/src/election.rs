@@ -237,7 +237,7 @@ impl Raft {
 
     /// Clears `unsure` once the log has regained the length that it may have had before the damage.
     pub(crate) fn settle_unsure(&mut self) {
-        if self.log.last() >= self.unsure {
+        if self.unsure != LogId::default() && self.log.last() >= self.unsure {
             self.unsure = LogId::default();
         }
     }

@@ -408,9 +408,9 @@ impl Raft {
     #[inline]
     pub(crate) fn is_ahead_of_others(&self) -> bool {
         let decided = self.commit.min(self.lead.held);
-        let mut others = self.others(self.config().all_voters()).peekable();
-        others.peek().is_some()
-            && others.all(|node| self.peers[usize::from(node.0)].received <= decided)
+        let others = self.config().all_voters().without(NodeSet::one(self.options.id));
+        !others.is_empty()
+            && others.iter().all(|node| self.peers[usize::from(node.0)].received <= decided)
     }
 
     /// The indexes that a majority has received and made durable.

@@ -33,7 +33,7 @@ const WINDOW_RECORDS: u64 = 512;
 /// The first retransmission timeout (ns). It doubles with each timeout without progress.
 const TIMEOUT_NS: u64 = 1_000_000;
 const TIMEOUTS_MAX: u32 = 4;
-const FALLBACK_NS: u64 = 200_000_000;
+pub(crate) const FALLBACK_NS: u64 = 200_000_000;
 
 /// How an append is to go.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

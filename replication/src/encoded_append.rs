@@ -74,7 +74,8 @@ impl EncodedAppend {
         self.key = Some(Key::of(msg, append, layout));
         self.bytes.clear();
         self.ends.clear();
-        let mut head = Head::of(msg);
+        let mut head = Head::EMPTY;
+        head.set(msg);
         let body = match layout {
             _ if records.len() == 1 => records[0].as_stored(),
             Layout::Plain => self.bodies.plain_body(records),

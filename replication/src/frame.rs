@@ -107,11 +107,21 @@ pub(crate) struct Head {
 }
 
 impl Head {
+    pub(crate) const EMPTY: Self = Self { bytes: [0; HEAD_BYTES_MAX], len: 0 };
+
     /// Encodes a message's frame header.
-    #[inline(always)]
+    #[inline]
     pub(crate) fn of(msg: &Message) -> Self {
-        let mut head = Self { bytes: [0; HEAD_BYTES_MAX], len: size_of::<Fixed>() };
-        let kind = head.put_body(&msg.body);
+        let mut head = Self::EMPTY;
+        head.set(msg);
+        head
+    }
+
+    /// As [`Head::of`], in place.
+    #[inline(always)]
+    pub(crate) fn set(&mut self, msg: &Message) {
+        self.len = size_of::<Fixed>();
+        let kind = self.put_body(&msg.body);
         let fixed = Fixed {
             version: FRAME_VERSION,
             kind,
@@ -122,8 +132,7 @@ impl Head {
             incarnation: msg.incarnation.0,
             term: msg.term.0,
         };
-        head.bytes[..size_of::<Fixed>()].copy_from_slice(fixed.as_bytes());
-        head
+        self.bytes[..size_of::<Fixed>()].copy_from_slice(fixed.as_bytes());
     }
 
     /// Marks the head as that of an append with packed records.
@@ -385,11 +394,13 @@ impl<'a> Frame<'a> {
     /// Checks that the records match the append's header, because they enter the log unchanged.
     /// Notes whether they include a configuration, and an acknowledgement rule.
     fn check_records(&mut self, Append { prev, runs, .. }: &Append) -> Result<(), BadFrame> {
-        let mut runs = runs.as_slice().iter().peekable();
+        let mut runs = runs.as_slice();
         let mut term = prev.term;
         for (index, LogRecord { stamp, command }) in (prev.index.0 + 1..).zip(self.records) {
-            if let Some(run) = runs.next_if(|run| run.first_index.0 == index) {
-                term = run.term;
+            if let [run, later @ ..] = runs
+                && run.first_index.0 == index
+            {
+                (term, runs) = (run.term, later);
             }
             // The log stores the first `len` bytes of a body, and reads the others back as 0.
             if (stamp.index.0, stamp.term) != (index, term) || !command.is_padded() {

@@ -22,7 +22,7 @@ use crate::stamped::ROLE_SLOTS;
 use crate::state::{config_of, is_sound};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use gavel_contract::{PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive, VoteStore};
+use gavel_contract::{Lane, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive, VoteStore};
 use gavel_raft::{Accept, Append, Body, Dropped, Input, Message, NodeSet, Runs, TermRun};
 use gavel_types::{Index, Nanos, NodeId, planted};
 
@@ -36,6 +36,8 @@ pub(crate) struct Inbox {
     buffers: Option<Box<Buffers>>,
     /// The held frame's sender, length and arrival time.
     holds: Option<(NodeId, usize, Nanos)>,
+    /// The lane of the frame that was read last.
+    lane: Lane,
 }
 
 #[derive(Debug)]
@@ -49,7 +51,7 @@ impl Inbox {
     pub(crate) fn new() -> Self {
         let [frame, held] = [(); 2].map(|()| alloc::vec![0; PEER_FRAME_BYTES_MAX]);
         let buffers = Buffers { frame, held, unpacked: Unpacked::new() };
-        Self { buffers: Some(Box::new(buffers)), holds: None }
+        Self { buffers: Some(Box::new(buffers)), holds: None, lane: Lane::Stream }
     }
 
     /// True while an append waits.
@@ -65,7 +67,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn take_events(&mut self) -> usize {
         let mut buffers = self.inbox.buffers.take().expect("one frame is handled at a time");
         let taken = self.take_events_into(&mut buffers);
-        assert!(self.inbox.buffers.replace(buffers).is_none(), "their place has stayed empty");
+        if let Some(_other) = self.inbox.buffers.replace(buffers) {
+            unreachable!("their place has stayed empty");
+        }
         taken
     }
 
@@ -84,9 +88,17 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         while taken < EVENTS_PER_CYCLE && self.fault.is_none() {
             let Some(event) = self.peers.poll(&mut buffers.frame) else { break };
             taken += 1;
-            if let PeerEvent::Frame { from, bytes } = event {
-                let released = self.release_index();
-                if !self.take_frame(from, bytes, buffers) || self.has_released_all_since(released) {
+            if let PeerEvent::Frame { from, lane, bytes } = event {
+                let (released, control_at) = (self.release_index(), self.control_at);
+                self.inbox.lane = lane;
+                if !self.take_frame(from, bytes, buffers) {
+                    break;
+                }
+                // Reports leave before the other standbys' acknowledgements are read. A datagram
+                // for the control plane gets a cycle of its own; the rest of a stream would wake no
+                // sleeping tile. But no timer is judged before all frames are read.
+                let is_control = !self.is_steady() && lane == Lane::Datagram;
+                if self.mono < control_at && (is_control || self.has_released_all(released)) {
                     break;
                 }
             } else {
@@ -96,11 +108,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         taken
     }
 
-    /// True if a frame has released the leader's last record. The other standbys' acknowledgements
-    /// can then wait until its reports have left. Timers must not be judged without them, though.
-    fn has_released_all_since(&self, before: Index) -> bool {
+    /// True if the leader's last record is released, and was not `before`.
+    fn has_released_all(&self, before: Index) -> bool {
         let last = self.window.last();
-        before < last && self.release_index() == last && self.mono < self.control_at
+        before < last && self.release_index() == last
     }
 
     #[cold]
@@ -154,6 +165,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             core::hint::cold_path();
             self.look_at_clocks();
             self.unsettle();
+            if let Body::Heartbeat { round, .. } = frame.msg.body {
+                self.heartbeat_lanes.on_heartbeat(round, self.inbox.lane);
+            }
         }
         if let Body::Append(append) = &frame.msg.body
             && frame.msg.term >= self.raft.term()

@@ -30,6 +30,7 @@ mod fitness;
 mod frame;
 mod handover;
 mod health;
+mod heartbeat_lanes;
 mod history;
 mod inbox;
 mod incarnations;

@@ -345,7 +345,8 @@ impl Peers for Wire {
                     let is_old = epoch.is_some_and(|e| e != state.streams[source][self.id].0);
                     if !is_old && !state.is_cut[source][self.id] {
                         into[..bytes.len()].copy_from_slice(&bytes);
-                        return Some(PeerEvent::Frame { from, bytes: bytes.len() });
+                        let lane = if epoch.is_some() { Lane::Stream } else { Lane::Datagram };
+                        return Some(PeerEvent::Frame { from, lane, bytes: bytes.len() });
                     }
                 }
                 _ => {}

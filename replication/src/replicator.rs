@@ -21,6 +21,7 @@ use crate::datagram_appends::DatagramAppends;
 use crate::evidence::RestartWait;
 use crate::fitness::Fitness;
 use crate::health::Health;
+use crate::heartbeat_lanes::HeartbeatLanes;
 use crate::history::History;
 use crate::inbox::Inbox;
 use crate::members::Members;
@@ -119,6 +120,7 @@ pub struct Replicator<P, V, A> {
     pub(crate) traffic: crate::traffic::Traffic,
     pub(crate) outbox: Outbox,
     pub(crate) datagram_appends: DatagramAppends,
+    pub(crate) heartbeat_lanes: HeartbeatLanes,
     pub(crate) append_delay: AppendDelay,
     pub(crate) votes: Votes<V>,
     pub(crate) tail: Tail<A>,
@@ -235,6 +237,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         };
         let options = options(plan, start.seed);
         let summaries = Summaries::new(options.timing.waited_ns());
+        let heartbeat_lanes = HeartbeatLanes::new(&options.timing);
         let raft = Raft::new(options, &known, now);
         let newest = &start.newest[start.newest.len().saturating_sub(plan.window_records)..];
         let before = Index(start.last.0 - newest.len() as u64);
@@ -259,6 +262,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             inbox: Inbox::new(),
             outbox: Outbox::new(),
             datagram_appends: DatagramAppends::new(),
+            heartbeat_lanes,
             append_delay: AppendDelay::default(),
             votes: Votes::new(
                 votes,
@@ -455,7 +459,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     #[inline]
     fn may_have_durable(&self) -> bool {
         !self.is_steady()
-            || self.links.durable.read() != self.durable_seen
+            || self.links.durable.has_left(self.durable_seen)
             || self.durable_seen.index != self.durable_said.index
     }
 
@@ -492,7 +496,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn hear_peers(&mut self) -> usize {
         let progress = |raft: &Raft| (raft.term(), raft.log().last().index, raft.commit());
         let before = progress(&self.raft);
-        let heard = self.take_events();
+        let heard @ 1.. = self.take_events() else { return 0 };
         if self.leads.is_none() {
             self.publish_if_steady();
         }
@@ -524,7 +528,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
     fn due_at(&mut self, now: Nanos) -> Nanos {
         let has_records = !self.links.records.is_empty();
         if has_records && !self.surge.is_gathering()
-            || self.links.durable.read() != self.durable_seen
+            || self.links.durable.has_left(self.durable_seen)
             || self.peers.has_input()
             || self.has_control_input()
         {
@@ -538,9 +542,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         self.timer_at
     }
 
+    /// Only the durable index comes from the journal.
+    #[inline(always)]
+    fn has_backflow(&mut self, _: Nanos) -> bool {
+        self.links.durable.has_left(self.durable_seen)
+    }
+
     #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
-        self.timer_at = AT_ONCE;
+        let timer_at = core::mem::replace(&mut self.timer_at, AT_ONCE);
         if self.fault.is_some() || self.fitness.is_halted {
             return 0;
         }
@@ -560,6 +570,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         if work > 0 || self.has_parked_appends() {
             self.send_if_steady();
         }
+        // A completed write moves no timer, and other input gets the next cycle.
+        let is_only_write = work > 0 && !self.append_delay.has_new_records;
+        if is_only_write && self.mono < timer_at.min(self.control_at) && !self.has_parked_appends()
+        {
+            self.append_delay.end_cycle();
+            self.timer_at = timer_at;
+            return work;
+        }
 
         let polls_votes = self.mono >= self.control_at && !self.votes.are_settled();
         if !self.is_steady() || polls_votes || self.has_control_input() {
@@ -569,7 +587,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
                 return work;
             }
         }
-        if self.inbox.is_holding() || self.peers.has_input() {
+        let is_due_for_peer = work == 0 && self.mono < timer_at;
+        if is_due_for_peer || self.inbox.is_holding() || self.peers.has_input() {
             work += self.hear_peers();
         }
         if self.mono >= self.control_at && self.fault.is_none() {

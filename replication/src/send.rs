@@ -4,6 +4,7 @@
 //! |---|---|
 //! | stream | large appends, and those of a standby that is behind; read indexes |
 //! | datagram | other appends (datagram_appends.rs); acknowledgements, of which the last counts |
+//! | datagram, or both | heartbeats and their answers (heartbeat_lanes.rs) |
 //! | both | all others: a full stream must not delay them, and a lost datagram must not lose them |
 //!
 //! Inputs -> outputs: the core's messages -> frames.
@@ -16,7 +17,9 @@ use crate::datagram_appends::Route;
 use crate::encoded_append::Layout;
 use crate::frame::{HEAD_BYTES_MAX, Head};
 use crate::replicator::Replicator;
-use gavel_contract::{CopyRule, DATAGRAM_BYTES_MAX, Lane, Peers, TailArchive, VoteStore};
+use gavel_contract::{
+    CopyRule, DATAGRAM_BYTES_MAX, DatagramPath, Lane, Peers, TailArchive, VoteStore,
+};
 use gavel_raft::{Append, Body, LogId, Message, PeerState, Role, Runs, Send};
 use gavel_types::{LogRecord, NodeId, planted};
 
@@ -153,12 +156,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 
     #[inline(never)]
     fn say(&mut self, msg: &Message) {
-        let head = &Head::of(msg);
+        let mut head = Head::EMPTY;
+        head.set(msg);
         let lanes = match msg.body {
             Body::Append(_) | Body::Read { .. } | Body::ReadAnswer { .. } => {
                 [Some(Lane::Stream), None]
             }
             Body::AppendAck(_) => [Some(Lane::Datagram), None],
+            _ if self.is_datagram_enough(msg) => [Some(Lane::Datagram), None],
             _ => [Some(Lane::Datagram), Some(Lane::Stream)],
         };
         let mut is_sent = false;
@@ -168,6 +173,20 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         if !is_sent && lanes[1].is_none() {
             self.peers.send(msg.to, Lane::Stream, head.bytes(), &[]);
         }
+    }
+
+    /// True of a heartbeat of a leader in office, or an answer, while datagrams arrive.
+    #[cold]
+    fn is_datagram_enough(&mut self, msg: &Message) -> bool {
+        let needs_stream = match msg.body {
+            Body::Heartbeat { round, is_open: true, .. } => {
+                let answered = self.raft.peer(msg.to).map_or(0, |peer| peer.round);
+                self.heartbeat_lanes.needs_stream(msg.to, (round, answered), self.mono)
+            }
+            Body::HeartbeatAck { round, .. } => self.heartbeat_lanes.answer_needs_stream(round),
+            _ => true,
+        };
+        !needs_stream && self.peers.datagram_path(msg.to) != DatagramPath::Lost
     }
 
     /// Sends an append with its records.
@@ -184,8 +203,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 let surplus = if planted!(self, DatagramTooLong) { HEAD_BYTES_MAX } else { 0 };
                 Layout::Split { frame_bytes_max: DATAGRAM_BYTES_MAX + surplus }
             }
-            _ if self.builds.reads(to, READS_PACKED) => Layout::Packed,
-            _ => Layout::Plain,
+            Route::Stream if !self.builds.reads(to, READS_PACKED) => Layout::Plain,
+            Route::Stream | Route::OneDatagram => Layout::Packed,
         };
         if !self.outbox.encoded.holds(msg, append, layout) && !self.encode(msg, append, layout) {
             return Shipped::NoRecords;

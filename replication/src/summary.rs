@@ -155,9 +155,10 @@ impl Summaries {
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Resends summaries and expires old ones. Called once per heartbeat interval.
     pub(crate) fn repeat_summaries(&mut self) {
-        if self.summaries.heartbeats.is_multiple_of(SUMMARY_HEARTBEATS) {
-            self.summaries.due = self.dialled();
-        }
+        // The peers take turns, which keeps this chore short.
+        let turn = self.summaries.heartbeats % SUMMARY_HEARTBEATS;
+        let due = self.dialled().filter(|node| u64::from(node.0) % SUMMARY_HEARTBEATS == turn);
+        self.summaries.due = self.summaries.due.or(due);
         self.summaries.heartbeats += 1;
         let summaries = &self.summaries;
         let age = |node: NodeId| summaries.heartbeats - summaries.heard_at[usize::from(node.0)];

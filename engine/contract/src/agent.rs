@@ -38,6 +38,16 @@ pub trait Agent {
         AT_ONCE
     }
 
+    /// True if an agent that comes later in the turn has left input that must not wait for the next
+    /// turn.
+    fn has_backflow(&mut self, now: Nanos) -> bool {
+        self.due_at(now) == AT_ONCE
+    }
+
+    /// Publishes the agent's metrics. `busy_ns` is the total length of the turns in which it had
+    /// work.
+    fn publish_metrics(&mut self, _now: Nanos, _busy_ns: u64) {}
+
     /// Does a bounded amount of work and returns how much it did (0 = idle). An agent on a hot tile
     /// never blocks, and never allocates after init. Housekeeping agents that do either document
     /// it.
@@ -51,6 +61,14 @@ impl<A: Agent + ?Sized> Agent for Box<A> {
 
     fn due_at(&mut self, now: Nanos) -> Nanos {
         (**self).due_at(now)
+    }
+
+    fn has_backflow(&mut self, now: Nanos) -> bool {
+        (**self).has_backflow(now)
+    }
+
+    fn publish_metrics(&mut self, now: Nanos, busy_ns: u64) {
+        (**self).publish_metrics(now, busy_ns);
     }
 
     fn duty_cycle(&mut self, now: Now) -> usize {

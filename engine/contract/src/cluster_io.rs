@@ -47,6 +47,7 @@ pub enum PeerEvent {
     /// A frame was received.
     Frame {
         from: NodeId,
+        lane: Lane,
         /// The frame's length.
         bytes: usize,
     },

@@ -14,17 +14,17 @@ mod decoder;
 pub(crate) use decoder::{Decoded, Decoder};
 
 use crate::format::{
-    BlockFields, BlockKind, BlockName, DurableMark, HEADER_BYTES, MAGIC, PACKED_RECORDS_MAX,
-    RECORD_HEAD_BYTES, RecordHead, SECTOR_BYTES, SECTOR_ROOM_BYTES, STAMP_BYTES, SectorStamp,
-    TRUNCATION_BYTES, TruncationBytes, TruncationFields, UNIT_BYTES, UNIT_ROOM_BYTES, checksum,
-    record_room_bytes,
+    BlockFields, BlockHeader, BlockKind, BlockName, DurableMark, HEADER_BYTES, MAGIC,
+    PACKED_RECORDS_MAX, RECORD_HEAD_BYTES, RecordHead, SECTOR_BYTES, SECTOR_ROOM_BYTES,
+    STAMP_BYTES, SectorStamp, TRUNCATION_BYTES, TruncationBytes, TruncationFields, UNIT_BYTES,
+    UNIT_ROOM_BYTES, checksum, record_room_bytes,
 };
 use alloc::boxed::Box;
 use alloc::vec;
 use gavel_delta::{GROWTH_BYTES_MAX, Packer};
 use gavel_types::limits::COMMAND_BODY_BYTES;
 use gavel_types::{Command, Index, LogRecord, Stamp};
-use zerocopy::IntoBytes;
+use zerocopy::{FromBytes, IntoBytes};
 
 /// The header fields of a block that do not derive from its records.
 #[derive(Clone, Copy, Debug)]
@@ -198,7 +198,7 @@ impl BlockBuilder {
     ///
     /// # Panics
     /// If the block is larger than `into`.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn close(&mut self, frame: &BlockFrame, into: &mut [u8]) -> BlockFields {
         let kind = match (self.count, self.is_packed) {
             (0, _) => BlockKind::Seal,
@@ -212,6 +212,7 @@ impl BlockBuilder {
         self.finish(kind, frame, into)
     }
 
+    #[inline(always)]
     fn finish(&mut self, kind: BlockKind, frame: &BlockFrame, into: &mut [u8]) -> BlockFields {
         let sealed = self.count == 0;
         let records = &self.image[HEADER_BYTES..self.used];
@@ -229,10 +230,10 @@ impl BlockBuilder {
             chain: frame.chain,
             payload_crc: checksum(records),
         };
-        let header = fields.header();
+        let (header, _) = BlockHeader::mut_from_prefix(&mut self.image).expect("it has room");
+        fields.write_header(header);
         assert!(fields.hold_together(), "a block that is issued holds together");
         self.header_crc = header.crc();
-        self.image[..HEADER_BYTES].copy_from_slice(header.as_bytes());
         stamp(&self.image[..self.used], fields.name, &mut into[..fields.block_bytes()]);
         if cfg!(any(feature = "verify", test)) {
             self.check_pair(&fields, &into[..fields.block_bytes()]);

@@ -320,6 +320,7 @@ impl<S: LogStore> Journal<S> {
     }
 
     /// Handles the store's completions: at most one per block in flight, and one for a segment.
+    #[inline(always)]
     fn reap(&mut self, now: Nanos) -> usize {
         let most = self.in_flight.len() + 1;
         let mut work = 0;
@@ -353,9 +354,12 @@ impl<S: LogStore> Journal<S> {
 
     #[inline(always)]
     fn written(&mut self, write: LogWrite) {
-        let block = self.in_flight.iter_mut().find(|block| block.write == write);
-        let block = block.expect("what completes was in flight");
-        assert!(!block.completed, "a write completes once");
+        let is_it = |block: &InFlight| block.write.buffer == write.buffer && !block.completed;
+        let block = match self.in_flight.front_mut() {
+            Some(oldest) if is_it(oldest) => Some(oldest),
+            _ => self.in_flight.iter_mut().find(|block| is_it(block)),
+        };
+        let block = block.expect("what completes was in flight, once");
         block.completed = true;
         self.refused -= usize::from(block.refused != Refused::Never);
         self.free.push(write.buffer);

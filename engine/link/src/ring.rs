@@ -135,6 +135,20 @@ impl<T> Writer<T> {
         self.announce();
     }
 
+    /// As [`Writer::push`], for the copy of a large value. It is made after its slot was found, so
+    /// it does not pass through the stack.
+    ///
+    /// # Panics
+    /// As [`Writer::push`].
+    #[inline(always)]
+    pub fn push_with(&mut self, make: impl FnOnce() -> T) {
+        self.begin_push();
+        let slot = self.producer.write_chunk_uninit(1);
+        let slot = slot.expect("a writer looks for room before it takes input");
+        slot.fill_from_iter(core::iter::once_with(make));
+        self.announce();
+    }
+
     #[inline(always)]
     fn announce(&self) {
         if self.is_announced {

@@ -13,6 +13,11 @@ const GENERATION_MASK: u32 = (1 << (u64::BITS - INDEX_BITS)) - 1;
 #[inline]
 fn pack(at: LogPosition) -> u64 {
     assert!(at.index <= LogPosition::INDEX_MAX, "an index fits in its bits");
+    pack_unchecked(at)
+}
+
+#[inline]
+fn pack_unchecked(at: LogPosition) -> u64 {
     u64::from(at.generation) << INDEX_BITS | at.index.0
 }
 
@@ -97,6 +102,14 @@ impl Watermark {
         self.line.load()
     }
 
+    /// True if the position is no longer `seen`, which was read less than 4,096 truncations ago.
+    /// It is cheaper than a reading.
+    #[must_use]
+    #[inline]
+    pub fn has_left(&self, seen: LogPosition) -> bool {
+        self.line.word.load(Ordering::Acquire) != pack_unchecked(seen)
+    }
+
     /// The index of the current position. It is cheaper to read than the whole.
     #[must_use]
     #[inline]
@@ -119,6 +132,8 @@ mod tests {
         writer.raise(at(1, 80));
         assert_eq!(reader.read(), at(1, 80));
         assert!(at(0, 100) < at(1, 80));
+        let left = [at(0, 80), at(1, 79), at(1, 80)].map(|seen| reader.has_left(seen));
+        assert_eq!(left, [true, true, false]);
     }
 
     #[test]

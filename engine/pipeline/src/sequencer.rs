@@ -391,6 +391,15 @@ impl Sequencer {
         }
     }
 
+    /// Notes that a record of the leader is the next of the log.
+    #[inline]
+    fn follow(&mut self, Stamp { index, term, time }: Stamp) {
+        assert!(index == self.end.next, "indexes have no gap");
+        self.end = NextRecord { next: index.next(), term, time };
+        // If this node becomes leader, its timestamps must not go backwards (SAFETY 21).
+        self.time = self.time.max(time);
+    }
+
     /// Gives a command the next place in the log.
     #[inline]
     fn stamp(&mut self, command: Command) -> LogRecord {
@@ -439,8 +448,19 @@ impl Agent for Sequencer {
         self.member.as_ref().map_or(NEVER, |member| member.due_at(now)).min(self.timer_at)
     }
 
+    /// Only a follower's records come from the replicator.
+    #[inline(always)]
+    fn has_backflow(&mut self, now: Nanos) -> bool {
+        self.member.as_ref().is_some_and(|it| it.follows() && it.due_at(now) == AT_ONCE)
+    }
+
     fn duty_cycle(&mut self, now: Now) -> usize {
-        if !self.links.have_input()
+        if self.member.as_ref().is_some_and(|member| member.follows()) {
+            // A follower resets log time to its last record, so that a wrong clock reading has no
+            // effect once the clock is corrected.
+            self.time = self.end.time;
+            self.stalled_at = None;
+        } else if !self.links.have_input()
             && now.mono < self.timer_at
             && let Some(member) = self.member.as_mut().filter(|it| it.awaits_only_commit())
         {
@@ -448,12 +468,6 @@ impl Agent for Sequencer {
             member.tell_decided(self.end.next);
             self.timer_at = if member.is_polling() { AT_ONCE } else { self.timer_at };
             return 0;
-        }
-        if self.member.as_ref().is_some_and(|member| member.follows()) {
-            // A follower resets log time to its last record, so that a wrong clock reading has no
-            // effect once the clock is corrected.
-            self.time = self.end.time;
-            self.stalled_at = None;
         }
         self.look_at_clocks(now);
         let work = if self.member.is_some() { self.take_part() } else { self.stamp_alone() };

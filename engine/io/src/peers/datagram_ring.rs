@@ -61,7 +61,10 @@ impl DatagramRing {
     /// Passes the next datagram to `read`.
     pub(super) fn receive<R>(&mut self, read: impl FnOnce(&[u8]) -> R) -> Option<R> {
         if !has_completions(&mut self.ring) {
-            self.has_input().then(|| self.enter())?;
+            if !self.has_input() {
+                return None;
+            }
+            self.enter();
         }
         let done = self.ring.completion().next()?;
         self.is_armed = cqueue::more(done.flags());

@@ -5,8 +5,8 @@
 //! datagram:  sender, count, tag, ciphertext     key = keyed digest of lane and count / 2^24
 //! ```
 //!
-//! A datagram is padded to whole blocks, because a partial one costs as much as ten whole ones. The
-//! top four bits of its count give the padding's length, which takes the kind's place in the nonce.
+//! A datagram is padded to a multiple of 64 bytes, which the cipher does in fewer instructions. The
+//! top six bits of its count give the padding's length, which takes the kind's place in the nonce.
 //!
 //! Version 4 of the protocol has the same layout, with plain text and a keyed BLAKE3 digest as tag.
 //!
@@ -28,10 +28,8 @@ use zeroize::Zeroizing;
 /// Bytes of a frame's authentication tag.
 const TAG_BYTES: usize = 16;
 
-const BLOCK_BYTES: usize = 16;
-const COUNT_BITS: u32 = 60;
-
-const _: () = assert!(gavel_contract::DATAGRAM_BYTES_MAX.is_multiple_of(BLOCK_BYTES));
+const PADDED_TO_BYTES: usize = 64;
+const COUNT_BITS: u32 = u64::BITS - PADDED_TO_BYTES.ilog2();
 
 /// Counts of a lane that share a key.
 const FRAMES_PER_KEY: u64 = 1 << 24;
@@ -174,8 +172,8 @@ impl Sealer {
         room: &mut [u8],
         bytes: usize,
     ) -> DatagramHead {
-        let padding =
-            if self.0.secret.is_encrypted { bytes.wrapping_neg() % BLOCK_BYTES } else { 0 };
+        let padded = bytes.next_multiple_of(PADDED_TO_BYTES).min(room.len());
+        let padding = if self.0.secret.is_encrypted { padded - bytes } else { 0 };
         let (count, tag) = self.seal(lane, padding as u8, &mut room[..bytes + padding]);
         DatagramHead { from, count: (count | (padding as u64) << COUNT_BITS).into(), tag }
     }
@@ -218,9 +216,11 @@ impl Opener {
         head: &DatagramHead,
         sealed: &mut [u8],
     ) -> Option<usize> {
+        let padding = head.padding_bytes();
         // The tags of version 4 do not cover a padding.
-        let padding =
-            Some(head.padding_bytes()).filter(|it| *it == 0 || self.0.secret.is_encrypted)?;
+        if padding > 0 && !self.0.secret.is_encrypted {
+            return None;
+        }
         let bytes = sealed.len().checked_sub(padding)?;
         let count = head.count.get() & ((1 << COUNT_BITS) - 1);
         self.open(lane, padding as u8, count, head.tag, sealed).then_some(bytes)

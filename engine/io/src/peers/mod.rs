@@ -401,7 +401,7 @@ impl PeerNet {
             peer.into.udp.on_probe();
             return Some(Opened::Probe);
         }
-        Some(Opened::Frame(PeerEvent::Frame { from: peer.id, bytes }))
+        Some(Opened::Frame(PeerEvent::Frame { from: peer.id, lane: Lane::Datagram, bytes }))
     }
 
     /// The next event of the peers in `unread`.
@@ -414,7 +414,7 @@ impl PeerNet {
                     if peer.into.has_input() || peer.out.is_over {
                         self.unread.insert(place);
                     }
-                    Some(PeerEvent::Frame { from: peer.id, bytes })
+                    Some(PeerEvent::Frame { from: peer.id, lane: Lane::Stream, bytes })
                 }
                 Ok(None) if peer.out.is_over => self.lose(place),
                 Ok(None) => None,
@@ -486,8 +486,13 @@ impl Peers for PeerNet {
     }
 
     /// The caller may stop after any event. The first poll after a `None` also flushes.
+    #[inline(always)]
     fn poll(&mut self, into: &mut [u8]) -> Option<PeerEvent> {
         assert!(into.len() >= PEER_FRAME_BYTES_MAX, "there is room for the longest frame");
+        if self.is_in_round && !self.has_input() {
+            self.is_in_round = false;
+            return None;
+        }
         if self.connector.has_news()
             && let Some(event) = self.take_news()
         {

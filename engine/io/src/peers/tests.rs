@@ -67,13 +67,19 @@ fn frames_arrive_whole_and_in_order_and_datagrams_beside_them() {
     assert!(sent >= 8, "a buffer's worth of frames waits");
     for number in 0..sent {
         let event = until(&mut [&mut two, &mut one], &mut into, is_frame);
-        assert_eq!(event, PeerEvent::Frame { from: NodeId(1), bytes: PEER_FRAME_BYTES_MAX });
+        assert_eq!(
+            event,
+            PeerEvent::Frame { from: NodeId(1), lane: Lane::Stream, bytes: PEER_FRAME_BYTES_MAX }
+        );
         assert_eq!(into[..4], number.to_le_bytes());
         assert!(into[4..].iter().all(|byte| *byte == 0xC3));
     }
     assert!(one.send(NodeId(2), Lane::Datagram, b"ab", b"c"));
     let event = until(&mut [&mut two, &mut one], &mut into, is_frame);
-    assert_eq!((event, &into[..3]), (PeerEvent::Frame { from: NodeId(1), bytes: 3 }, &b"abc"[..]));
+    assert_eq!(
+        (event, &into[..3]),
+        (PeerEvent::Frame { from: NodeId(1), lane: Lane::Datagram, bytes: 3 }, &b"abc"[..])
+    );
     assert!(!one.send(NodeId(3), Lane::Stream, b"x", b""), "no such node");
 }
 
@@ -218,7 +224,10 @@ fn a_congested_stream_carries_more_than_its_buffers_hold_of_plain_frames() {
     }
     for number in 0..frames {
         let event = until(&mut [&mut two, &mut one], &mut into, is_frame);
-        assert_eq!(event, PeerEvent::Frame { from: NodeId(1), bytes: 4 + body.len() });
+        assert_eq!(
+            event,
+            PeerEvent::Frame { from: NodeId(1), lane: Lane::Stream, bytes: 4 + body.len() }
+        );
         assert!(into[..4] == number.to_le_bytes() && into[4..4 + body.len()] == body);
     }
 }

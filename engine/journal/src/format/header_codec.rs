@@ -10,7 +10,7 @@ use super::{
 };
 use gavel_link::LogPosition;
 use gavel_types::{Index, Nanos, Term};
-use zerocopy::IntoBytes;
+use zerocopy::{FromZeros, IntoBytes};
 
 /// How far a log was durable when a block was issued.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -89,9 +89,15 @@ impl BlockFields {
     }
 
     /// The header, with its CRC.
-    #[inline(always)]
     pub(crate) fn header(&self) -> BlockHeader {
-        let mut header = BlockHeader {
+        let mut header = BlockHeader::new_zeroed();
+        self.write_header(&mut header);
+        header
+    }
+
+    #[inline(always)]
+    pub(crate) fn write_header(&self, header: &mut BlockHeader) {
+        *header = BlockHeader {
             magic: MAGIC,
             version: self.version().into(),
             kind: self.kind.code(),
@@ -115,7 +121,6 @@ impl BlockFields {
             header_crc: 0.into(),
         };
         header.header_crc = checksum(&header.as_bytes()[..HEADER_CRC_AT]).into();
-        header
     }
 }
 

@@ -30,6 +30,11 @@ impl Agent for FailStop {
     }
 
     #[inline(always)]
+    fn has_backflow(&mut self, now: Nanos) -> bool {
+        self.0.has_backflow(now)
+    }
+
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
         let work = self.0.duty_cycle(now);
         if let Some(fault) = self.0.fault() {

@@ -1,14 +1,13 @@
-//! A wrapper around a hot agent that publishes its counters on a timer.
+//! A wrapper around a hot agent that publishes its counters.
 //!
-//! Inputs -> outputs: duty cycles -> a [`Sample`] in a ring every [`INTERVAL_NS`].
+//! Inputs -> outputs: duty cycles -> a [`Sample`] in a ring, whenever the tile asks for one.
 //! Invariants: no lock, allocation or system call; a sample that finds no room is skipped.
 //! Not here: what each agent's sample holds (hot_thread_counters.rs).
 
-use gavel_contract::{AT_ONCE, Agent, NEVER, Now};
+use gavel_contract::{AT_ONCE, Agent, Now};
 use gavel_link::{Reader, Writer, ring};
 use gavel_types::Nanos;
 
-const INTERVAL_NS: u64 = 20_000_000;
 /// The ring's capacity: more than the samples published between two polls by the main thread.
 const RING_SLOTS: usize = 8;
 
@@ -67,29 +66,13 @@ impl<T> Feed<T> {
 
 impl<O, T> Probe<O, T> {
     pub(crate) fn attach<A>(self, agent: A) -> Probed<A, O, T> {
-        Probed { agent, probe: self, due: Nanos(0), busy_since: NEVER, busy_ns: 0 }
+        Probed { agent, probe: self }
     }
 }
 
 pub(crate) struct Probed<A, O, T> {
     agent: A,
     probe: Probe<O, T>,
-    due: Nanos,
-    /// The start of the last turn with work, until the next turn has begun; else `NEVER`.
-    busy_since: Nanos,
-    busy_ns: u64,
-}
-
-impl<A, O: Observer<A, Counts = T>, T> Probed<A, O, T> {
-    #[cold]
-    fn publish(&mut self, now: Nanos) {
-        // All probes have the same times, so a sleeping tile wakes once for them.
-        self.due = Nanos((now.0 + 1).next_multiple_of(INTERVAL_NS));
-        if self.probe.samples.has_room(1) {
-            let counts = self.probe.observer.sample(&mut self.agent, now);
-            self.probe.samples.push(Sample { at: now, busy_ns: self.busy_ns, counts });
-        }
-    }
 }
 
 impl<A: Agent, O: Observer<A, Counts = T>, T> Agent for Probed<A, O, T> {
@@ -99,24 +82,28 @@ impl<A: Agent, O: Observer<A, Counts = T>, T> Agent for Probed<A, O, T> {
 
     #[inline(always)]
     fn due_at(&mut self, now: Nanos) -> Nanos {
-        if self.busy_since < now {
-            self.busy_ns += now.0 - std::mem::replace(&mut self.busy_since, NEVER).0;
+        if self.probe.observer.has_input() { AT_ONCE } else { self.agent.due_at(now) }
+    }
+
+    #[inline(always)]
+    fn has_backflow(&mut self, now: Nanos) -> bool {
+        self.agent.has_backflow(now)
+    }
+
+    #[cold]
+    fn publish_metrics(&mut self, now: Nanos, busy_ns: u64) {
+        if self.probe.samples.has_room(1) {
+            let counts = self.probe.observer.sample(&mut self.agent, now);
+            self.probe.samples.push(Sample { at: now, busy_ns, counts });
         }
-        if self.probe.observer.has_input() { AT_ONCE } else { self.agent.due_at(now).min(self.due) }
     }
 
     #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
         let work = self.agent.duty_cycle(now);
-        if work > 0 {
-            self.busy_since = now.mono;
-        }
         let own_work = usize::from(self.probe.observer.has_input());
         if self.probe.is_on || O::IS_NEEDED {
             self.probe.observer.after_cycle(&self.agent, now.mono);
-        }
-        if now.mono >= self.due {
-            self.publish(now.mono);
         }
         work + own_work
     }

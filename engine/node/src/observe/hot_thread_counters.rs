@@ -205,9 +205,14 @@ impl<S: LogStore> Observer<Journaling<S>> for JournalObserver {
             self.sample.write_ns.record(time.since(issued), 1);
         }
         let records = counts.records - self.sample.counts.records;
-        if records > 0 && self.writes.len() < WRITES_MAX {
-            self.writes.push_back((counts.blocks, time));
+        if records > 0 {
             self.sample.batch_records.record(records, 1);
+            if counts.blocks <= self.completed {
+                // A write to memory is complete within its duty cycle.
+                self.sample.write_ns.record(time.since(now), 1);
+            } else if self.writes.len() < WRITES_MAX {
+                self.writes.push_back((counts.blocks, time));
+            }
         }
         self.sample.counts = counts;
         self.submitted.reached_at(journal.0.submitted(), now, time);

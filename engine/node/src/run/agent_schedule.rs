@@ -2,12 +2,13 @@
 //!
 //! Agents with input run in the order in which an order flows, so one turn takes it from its packet
 //! to the appends and the write, and one from the deciding acknowledgement to its report. After
-//! them runs at most one agent whose timer has expired.
+//! them runs at most one agent whose timer has expired, or whose metrics are due.
 //!
 //! Invariants: an idle turn reads one clock, and calls no duty cycle.
 //! Not here: when an agent is due (`Agent::due_at`); waiting between turns (idle_strategy.rs).
 
-use gavel_contract::{AT_ONCE, Agent, NEVER, Now};
+use super::metrics_timer::{MetricsTimer, PLACES};
+use gavel_contract::{AT_ONCE, Agent, Now};
 use gavel_types::Nanos;
 
 pub(super) type AnyAgent = Box<dyn Agent + Send>;
@@ -31,6 +32,7 @@ pub(super) struct Schedule<G, S, R, J, X, E> {
     pub(super) executor: Option<X>,
     pub(super) egress: Option<E>,
     pub(super) feed: Option<AnyAgent>,
+    pub(super) metrics: MetricsTimer,
 }
 
 /// A [`Schedule`] for agents of any type.
@@ -46,6 +48,7 @@ impl<G, S, R, J, X, E> Default for Schedule<G, S, R, J, X, E> {
             executor: None,
             egress: None,
             feed: None,
+            metrics: MetricsTimer::default(),
         }
     }
 }
@@ -80,6 +83,7 @@ impl<G: Agent, S: Agent, R: Agent, J: Agent, X: Agent, E: Agent> Turns
             executor: self.executor.take_if(|it| is_named(it.name())),
             egress: self.egress.take_if(|it| is_named(it.name())),
             feed: self.feed.take_if(|it| is_named(it.name())),
+            metrics: MetricsTimer::default(),
         };
         has_any.then_some(taken)
     }
@@ -94,50 +98,45 @@ impl<G: Agent, S: Agent, R: Agent, J: Agent, X: Agent, E: Agent> Turns
 
     #[inline(always)]
     fn turn(&mut self, mono: Nanos, read_utc: impl Fn() -> Nanos) -> Turn {
-        let mut turn = Runner { mono, read_utc, utc: None, work: 0 };
-        let mut timer = Timer { at: NEVER, agent: 0 };
-        turn.offer(&mut self.gateway, mono, |at| timer.note(at, 0));
-        turn.offer(&mut self.sequencer, mono, |at| timer.note(at, 1));
+        let mut turn = Runner { mono, read_utc, utc: None, work: 0, worked: 0 };
+        let mut timer = Timer { at: self.metrics.due_at, place: PLACES };
+        turn.offer::<0>(&mut self.gateway, mono, &mut timer);
+        turn.offer::<1>(&mut self.sequencer, mono, &mut timer);
         // At a standby data flows backwards twice, so that it writes an append and acknowledges it
         // in the turn in which it has read it.
-        if turn.offer(&mut self.replicator, mono, |at| timer.note(at, 2)) {
-            turn.offer(&mut self.sequencer, mono, drop);
+        if turn.offer::<2>(&mut self.replicator, mono, &mut timer) {
+            turn.offer_backflow::<1>(&mut self.sequencer, mono);
         }
-        if turn.offer(&mut self.journal, mono, |at| timer.note(at, 3)) {
-            turn.offer(&mut self.replicator, mono, drop);
+        if turn.offer::<3>(&mut self.journal, mono, &mut timer) {
+            turn.offer_backflow::<2>(&mut self.replicator, mono);
         }
-        turn.offer(&mut self.executor, mono, |at| timer.note(at, 4));
-        turn.offer(&mut self.egress, mono, |at| timer.note(at, 5));
-        turn.offer(&mut self.feed, mono, |at| timer.note(at, 6));
+        turn.offer::<4>(&mut self.executor, mono, &mut timer);
+        turn.offer::<5>(&mut self.egress, mono, &mut timer);
+        turn.offer::<6>(&mut self.feed, mono, &mut timer);
         if timer.at <= mono {
             core::hint::cold_path();
-            match timer.agent {
-                0 => turn.run_timer(&mut self.gateway),
-                1 => turn.run_timer(&mut self.sequencer),
-                2 => turn.run_timer(&mut self.replicator),
-                3 => turn.run_timer(&mut self.journal),
-                4 => turn.run_timer(&mut self.executor),
-                5 => turn.run_timer(&mut self.egress),
-                _ => turn.run_timer(&mut self.feed),
+            let metrics = (timer.place == PLACES).then(|| self.metrics.take(mono));
+            let busy_ns = metrics.map(|(_, busy_ns)| busy_ns);
+            match metrics.map_or(timer.place, |(place, _)| place) {
+                0 => turn.run_timer::<0>(&mut self.gateway, busy_ns),
+                1 => turn.run_timer::<1>(&mut self.sequencer, busy_ns),
+                2 => turn.run_timer::<2>(&mut self.replicator, busy_ns),
+                3 => turn.run_timer::<3>(&mut self.journal, busy_ns),
+                4 => turn.run_timer::<4>(&mut self.executor, busy_ns),
+                5 => turn.run_timer::<5>(&mut self.egress, busy_ns),
+                _ => turn.run_timer::<6>(&mut self.feed, busy_ns),
             }
         }
+        self.metrics.on_turn(mono, turn.worked);
         Turn { work: turn.work, has_run: turn.utc.is_some(), timer_at: timer.at }
     }
 }
 
-/// The earliest timer so far, and its agent's place in the turn.
+/// The earliest timer so far, and its agent's place in the turn, or [`PLACES`] for the metrics.
 struct Timer {
+    /// Never [`AT_ONCE`], so one comparison passes over most agents.
     at: Nanos,
-    agent: usize,
-}
-
-impl Timer {
-    #[inline(always)]
-    fn note(&mut self, at: Nanos, agent: usize) {
-        if at < self.at {
-            *self = Self { at, agent };
-        }
-    }
+    place: usize,
 }
 
 /// Runs the duty cycles of one turn.
@@ -146,40 +145,64 @@ struct Runner<F> {
     read_utc: F,
     utc: Option<Nanos>,
     work: usize,
+    /// Bit n is set if the agent in place n has had work.
+    worked: u8,
 }
 
 impl<F: Fn() -> Nanos> Runner<F> {
     /// Runs an agent if it has input, and otherwise notes its timer. True if it had work.
     #[inline(always)]
-    fn offer(
+    fn offer<const PLACE: usize>(
         &mut self,
         agent: &mut Option<impl Agent>,
         mono: Nanos,
-        note: impl FnOnce(Nanos),
+        timer: &mut Timer,
     ) -> bool {
         let Some(agent) = agent else { return false };
         match agent.due_at(mono) {
-            AT_ONCE => self.run(agent),
-            due_at => {
-                note(due_at);
+            at if at >= timer.at => false,
+            AT_ONCE => self.run::<PLACE>(agent),
+            at => {
+                *timer = Timer { at, place: PLACE };
                 false
             }
         }
     }
 
     #[inline(always)]
-    fn run_timer(&mut self, agent: &mut Option<impl Agent>) {
-        agent.iter_mut().for_each(|agent| _ = self.run(agent));
+    fn offer_backflow<const PLACE: usize>(&mut self, agent: &mut Option<impl Agent>, mono: Nanos) {
+        if let Some(agent) = agent
+            && agent.has_backflow(mono)
+        {
+            self.run::<PLACE>(agent);
+        }
+    }
+
+    /// Runs an agent without input. With `busy_ns`, it then publishes its metrics.
+    #[inline(always)]
+    fn run_timer<const PLACE: usize>(
+        &mut self,
+        agent: &mut Option<impl Agent>,
+        busy_ns: Option<u64>,
+    ) {
+        let Some(agent) = agent else { return };
+        self.run::<PLACE>(agent);
+        if let Some(busy_ns) = busy_ns {
+            agent.publish_metrics(self.mono, busy_ns);
+        }
     }
 
     #[inline(never)]
-    fn run(&mut self, agent: &mut impl Agent) -> bool {
+    fn run<const PLACE: usize>(&mut self, agent: &mut impl Agent) -> bool {
         let utc = match self.utc {
             Some(utc) => utc,
             None => self.read_utc(),
         };
         let work = agent.duty_cycle(Now { mono: self.mono, utc });
-        self.work += work;
+        if work > 0 {
+            self.work += work;
+            self.worked |= 1 << PLACE;
+        }
         work > 0
     }
 
@@ -192,6 +215,7 @@ impl<F: Fn() -> Nanos> Runner<F> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use gavel_contract::NEVER;
     use std::collections::BTreeMap;
     use std::sync::{Arc, Mutex};
 
@@ -233,8 +257,17 @@ mod tests {
         let shared = Shared::new(Mutex::new((due, Vec::new())));
         let [gateway, sequencer, replicator, journal, executor, egress] =
             FLOW.map(|name| Some(Box::new(Stage { name, way, shared: shared.clone() }) as _));
-        let feed = None;
-        (Schedule { gateway, sequencer, replicator, journal, executor, egress, feed }, shared)
+        let mut schedule = Schedule {
+            gateway,
+            sequencer,
+            replicator,
+            journal,
+            executor,
+            egress,
+            ..Schedule::default()
+        };
+        schedule.metrics.due_at = NEVER;
+        (schedule, shared)
     }
 
     #[test]

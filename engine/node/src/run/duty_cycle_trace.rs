@@ -69,6 +69,15 @@ impl<A: Agent> Agent for Traced<A> {
     }
 
     #[inline(always)]
+    fn has_backflow(&mut self, now: Nanos) -> bool {
+        self.agent.has_backflow(now)
+    }
+
+    fn publish_metrics(&mut self, now: Nanos, busy_ns: u64) {
+        self.agent.publish_metrics(now, busy_ns);
+    }
+
+    #[inline(always)]
     fn duty_cycle(&mut self, now: Now) -> usize {
         let start = self.time();
         let work = self.agent.duty_cycle(now);

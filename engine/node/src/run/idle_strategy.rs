@@ -20,6 +20,8 @@ use std::time::Duration;
 const SLEEP_NS_MAX: u64 = 20_000_000;
 /// The same while an agent polls for something that wakes no tile, such as room in a socket.
 const POLLED_SLEEP_NS: u64 = 500_000;
+/// Turns that follow each other while agents run without work, as for heartbeats and their answers.
+const TURNS_BEFORE_SLEEP: u8 = 4;
 /// Sleep time when there are several tiles. Rings wake no thread, so an order may wait this long.
 const NAP: Duration = Duration::from_micros(50);
 /// How long a tile polls after its last work.
@@ -39,8 +41,8 @@ pub(crate) struct Idler {
     sleeper: Option<Sleeper>,
     nap: Duration,
     poll_ns: u64,
-    /// The last turn has run an agent, which had no work.
-    has_polled: bool,
+    /// The turns in a row that have run an agent, which had no work.
+    polls: u8,
     worked_at: Nanos,
     yielded_at: Option<Nanos>,
     polls_from: Nanos,
@@ -54,7 +56,7 @@ impl Idler {
             sleeper,
             nap: NAP,
             poll_ns: POLL_NS,
-            has_polled: false,
+            polls: 0,
             worked_at: Nanos(0),
             yielded_at: None,
             polls_from: Nanos(0),
@@ -105,7 +107,7 @@ impl Idler {
         if turn.work >= FLOOD_WORK && self.sleeper.is_some() {
             self.polls_from = self.polls_from.max(Nanos(now.0 + FLOOD_LASTS_NS));
         }
-        let had_polled = std::mem::take(&mut self.has_polled);
+        let polls = std::mem::take(&mut self.polls);
         if turn.work > 0 {
             self.worked_at = now;
             return Step::Turn;
@@ -114,8 +116,8 @@ impl Idler {
             return Step::Turn;
         }
         // An agent that has run may have left input for an earlier one, or have set a timer.
-        if turn.has_run && !had_polled {
-            self.has_polled = true;
+        if turn.has_run && polls < TURNS_BEFORE_SLEEP {
+            self.polls = polls + 1;
             return Step::Turn;
         }
         if now.since(self.worked_at) < self.poll_ns && now >= self.polls_from {
@@ -183,6 +185,7 @@ mod tests {
         };
         assert_eq!(step(false, 57), Sleep { ns: 7 * MS });
         assert_eq!(step(true, 50), AGAIN);
-        assert_eq!([step(true, 57), step(true, 57)], [AGAIN, Sleep { ns: POLLED_SLEEP_NS }]);
+        assert!((0..TURNS_BEFORE_SLEEP).all(|_| step(true, 57) == AGAIN));
+        assert_eq!(step(true, 57), Sleep { ns: POLLED_SLEEP_NS });
     }
 }

@@ -158,6 +158,7 @@ fn run(
         executor: Some(Traced::new(probes.executor.attach(executor), traced)),
         egress: Some(Traced::new(probes.egress.attach(egress), traced)),
         feed: feed.map(|it| Box::new(Traced::new(it, traced)) as _),
+        ..Schedule::default()
     };
     // A sleeper lets a tile wait for I/O readiness. Without one, an idle tile polls for work at
     // short intervals.

@@ -20,6 +20,7 @@ mod idle_strategy;
 mod lifecycle_messages;
 mod main_loop;
 pub mod matching_node;
+mod metrics_timer;
 pub(crate) mod order_transport_setup;
 mod recover;
 mod reload;

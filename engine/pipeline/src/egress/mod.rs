@@ -389,9 +389,8 @@ impl<P: Port> Egress<P> {
         {
             return left;
         }
-        let due = self.beat_every[at as usize];
-        if self.beat_at[at as usize] != NEVER && pumped == Pumped::Idle {
-            self.beat_at[at as usize] = Nanos(now.0 + due);
+        if pumped == Pumped::Idle {
+            self.put_off_beat(at, now);
         }
         match self.conns[at as usize].state {
             LinkState::Closing { .. } => self.drain(at, now, pumped),
@@ -400,6 +399,14 @@ impl<P: Port> Egress<P> {
                 Pumped::More => Left::More,
                 _ => Left::Nothing,
             },
+        }
+    }
+
+    /// Starts the interval of a connection's heartbeat anew, if it has one.
+    #[inline]
+    fn put_off_beat(&mut self, at: u32, now: Nanos) {
+        if self.beat_at[at as usize] != NEVER {
+            self.beat_at[at as usize] = Nanos(now.0 + self.beat_every[at as usize]);
         }
     }
 

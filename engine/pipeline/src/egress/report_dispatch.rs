@@ -49,12 +49,13 @@ impl<P: Port> Egress<P> {
         self.released = None;
         // ARCHITECTURE.md, invariant 2: nothing passes `release`.
         let is_released = |report: &&Report| report.stamp.index <= release;
-        let Some(first) = self.links.reports.peek().filter(is_released) else { return 0 };
-        let first = first.stamp.index;
+        let Some(report) = self.links.reports.peek().filter(is_released) else { return 0 };
+        let first = report.stamp.index;
         if self.links.reports.waiting() > 1 {
             return self.take_runs((first, release), &stamps, now);
         }
-        let lone = self.links.reports.pop().expect("it was peeked at");
+        let lone = *report;
+        self.links.reports.pop();
         self.take(&lone, &stamps, now);
         self.released = Some((first, first));
         1

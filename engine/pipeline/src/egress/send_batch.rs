@@ -1,14 +1,14 @@
-//! Sends the live reports of several connections with one call of the port.
+//! Sends the live reports of one connection, or of several with one call of the port.
 //!
-//! A batch only gets ahead of the connections' turns. Each of them still has its turn afterwards,
-//! which sends whatever the batch has left, and deals with a full or broken socket.
+//! A batch only gets ahead of the connections' turns. One with output left has its turn afterwards,
+//! which sends the rest, and deals with a full or broken socket.
 //!
 //! Invariants: a batch sends the same bytes as the turns would, in the same order of connections.
 //! Not here: whose turn it is (send_scheduler.rs).
 
 use super::resend_window::Cursor;
 use super::{Egress, SCRATCH_BYTES};
-use gavel_contract::{BATCH_SENDS_MAX, BatchedSend, Egress as Port};
+use gavel_contract::{BATCH_SENDS_MAX, BatchedSend, Deadline, Egress as Port, Sent};
 use gavel_types::{ConnId, Nanos, ReportNo};
 
 /// A connection with more pending bytes gets a system call of its own, which is cheap beside them.
@@ -17,6 +17,42 @@ const BATCHED_BYTES_MAX: usize = 2_048;
 const _: () = assert!(BATCH_SENDS_MAX * BATCHED_BYTES_MAX <= SCRATCH_BYTES);
 
 impl<P: Port> Egress<P> {
+    /// A batch of one. False if the connection needs more than a plain send, or that has failed.
+    #[inline(always)]
+    pub(super) fn send_alone(&mut self, at: u32, now: Nanos) -> bool {
+        let link = &mut self.conns[at as usize];
+        let room = &mut self.scratch[..BATCHED_BYTES_MAX];
+        let output = link.batched_output(now, &self.windows, self.lag_max_bytes, room);
+        let Some((cursor, bytes)) = output else { return false };
+        // Read the lease's deadline just before sending (SAFETY 10).
+        let deadline = self.links.deadline();
+        if matches!(deadline, Deadline::At(until) if now >= until) {
+            return false;
+        }
+        let Sent::Bytes(sent_bytes) = self.port.send(link.conn, bytes, deadline) else {
+            return false;
+        };
+        link.on_batch_sent(
+            now,
+            &self.windows,
+            cursor,
+            &BatchedSend { conn: link.conn, bytes, sent_bytes },
+        );
+        true
+    }
+
+    /// True if a batch has left nothing for the connection's turn, which it then has had.
+    #[inline(always)]
+    pub(super) fn ends_with_batch(&mut self, at: u32, now: Nanos) -> bool {
+        let link = &mut self.conns[at as usize];
+        let is_done = link.fills.is_none() && link.has_sent_live(&self.windows);
+        if is_done {
+            link.is_catching_up = false;
+            self.put_off_beat(at, now);
+        }
+        is_done
+    }
+
     /// Sends for the first of the next `turns` connections in `dirty`, up to one that needs more
     /// than a plain send. Returns how many connections it has sent for.
     #[inline(never)]

@@ -64,10 +64,15 @@ impl<P: Port> Egress<P> {
             if batched == 0 && turns > 1 {
                 batched = self.send_batch(turns, now);
             }
-            batched = batched.saturating_sub(1);
             let Some(at) = self.dirty.pop_front() else { break };
-            let link = &self.conns[at as usize];
-            let left = if link.resend.is_some() || link.behind.is_some() {
+            let is_batched = batched > 0 || self.send_alone(at, now);
+            batched = batched.saturating_sub(1);
+            let left = if is_batched && self.ends_with_batch(at, now) {
+                moved += 1;
+                Left::Nothing
+            } else if let link = &self.conns[at as usize]
+                && (link.resend.is_some() || link.behind.is_some())
+            {
                 self.defer(at);
                 Left::Nothing
             } else {
@@ -79,7 +84,7 @@ impl<P: Port> Egress<P> {
                 self.dirty.push_back(at);
             }
         }
-        let waiting = self.deferred.len();
+        let waiting @ 1.. = self.deferred.len() else { return moved };
         let limit = self.cost() + DEFERRED_BYTES_PER_CYCLE;
         for nth in 0..waiting {
             if self.cost() >= limit && nth >= waiting / DEFERRED_CYCLES {
@@ -94,6 +99,7 @@ impl<P: Port> Egress<P> {
         moved
     }
 
+    #[inline(never)]
     fn turn(&mut self, at: u32, now: Nanos, moved: &mut usize) -> Left {
         let left = match self.conns[at as usize].gate {
             None => self.pump(at, now),

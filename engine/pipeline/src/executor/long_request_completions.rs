@@ -65,6 +65,9 @@ impl Answers {
         applied: Index,
         owes_answer: impl Fn(SessionSlot) -> bool,
     ) -> bool {
+        if self.open.is_empty() {
+            return true;
+        }
         let mut has_room = true;
         self.open.retain_mut(|((session, number, told), index)| {
             has_room &= self.ring.has_room(1);

@@ -92,7 +92,7 @@ impl<P: Ingress> Handler<P> {
 
     /// Adds the bytes of one read to input that is shorter than [`HELD_BYTES`]. False if there were
     /// none.
-    #[inline]
+    #[inline(always)]
     pub(super) fn read(&mut self, conn: &mut Conn) -> bool {
         if conn.input.from == conn.input.to && conn.input.bytes.len() == HELD_BYTES {
             conn.input.from = 0;

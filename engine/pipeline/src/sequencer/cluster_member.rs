@@ -263,6 +263,14 @@ impl Member {
             && self.has_room(log)
         {
             match *input {
+                FromReplicator::Append(ref lone) if self.links.replicator.inputs.waiting() == 1 => {
+                    assert!(self.role == Role::Follows, "a leader's log grows by what it stamps");
+                    log.follow(lone.stamp);
+                    log.links.journal.push_with(|| *lone);
+                    assert!(self.tail.len() != self.tail.capacity(), "the tail never allocates");
+                    self.tail.push_back(*lone);
+                    self.journaled += 1;
+                }
                 FromReplicator::Append(_) => {
                     taken += self.append_run(COMMANDS_PER_CYCLE - taken, log);
                     continue;
@@ -316,15 +324,11 @@ impl Member {
         let count = self.links.replicator.inputs.take_run(most, |inputs| {
             for (nth, input) in inputs.iter().enumerate() {
                 let FromReplicator::Append(record) = input else { return nth };
-                let Stamp { index, term, time } = record.stamp;
-                assert!(index == log.end.next, "indexes have no gap");
-                log.end = NextRecord { next: index.next(), term, time };
+                log.follow(record.stamp);
                 self.tail.push_back(*record);
             }
             inputs.len()
         });
-        // If this node becomes leader, its timestamps must not go backwards (SAFETY 21).
-        log.time = log.time.max(log.end.time);
         log.links.journal.extend(self.tail.range(self.tail.len() - count..).copied());
         self.journaled += count as u64;
         count
@@ -376,19 +380,19 @@ impl Member {
         while let Some(record) = self.tail.front().filter(|record| record.stamp.index <= limit)
             && self.can_hand(log)
         {
-            let record = *record;
-            self.hand(&record, log);
+            let stamp = record.stamp;
+            self.note_given(stamp);
+            log.links.executor.push_with(|| self.tail[0]);
             if self.tail.get(1).is_none_or(|next| next.stamp.index > limit) {
                 self.tail.pop_front();
                 return given + 1;
             }
             // The rest of the record's term needs no notice to egress, and so goes as a run.
             let rest = &self.tail.as_slices().0[1..];
-            let is_due =
-                |it: &LogRecord| it.stamp.index <= limit && it.stamp.term == record.stamp.term;
+            let is_due = |it: &LogRecord| it.stamp.index <= limit && it.stamp.term == stamp.term;
             let run = &rest[..log.links.executor.room_for(rest.partition_point(is_due))];
             log.links.executor.extend(run.iter().copied());
-            self.given = run.last().unwrap_or(&record).stamp;
+            self.given = run.last().map_or(stamp, |last| last.stamp);
             given += self.tail.drain(..=run.len()).len();
         }
         given
@@ -399,14 +403,13 @@ impl Member {
         log.links.executor.has_room(1) && self.links.runs.has_room(1)
     }
 
+    /// Called before a record goes to the executor: egress learns of a term before its reports.
     #[inline(always)]
-    fn hand(&mut self, record: &LogRecord, log: &mut Sequencer) {
-        let Stamp { index, term, .. } = record.stamp;
-        if term != self.given.term {
-            self.links.runs.push(TermRun { term, first_index: index });
+    fn note_given(&mut self, stamp: Stamp) {
+        if stamp.term != self.given.term {
+            self.links.runs.push(TermRun { term: stamp.term, first_index: stamp.index });
         }
-        self.given = record.stamp;
-        log.links.executor.push(*record);
+        self.given = stamp;
     }
 
     /// Stamps a command as leader.
@@ -417,7 +420,8 @@ impl Member {
         self.journaled += 1;
         self.links.replicator.records.push(record);
         if self.executes_ahead && self.tail.is_empty() && self.can_hand(log) {
-            self.hand(&record, log);
+            self.note_given(record.stamp);
+            log.links.executor.push(record);
         } else {
             self.tail.push_back(record);
         }

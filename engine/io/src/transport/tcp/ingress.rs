@@ -3,7 +3,7 @@
 use super::super::connection_slots::{SlotOwner, slot_of};
 use super::super::user_tcp::SharedStack;
 use super::multishot::Multishot;
-use super::receive_timestamps::{self, ArrivalClock, Read, Stream, receive};
+use super::receive_timestamps::{self, ArrivalClock, Read, Stream, TcpInfo, receive};
 use crate::clock::monotonic;
 use crate::socket_poller::SocketPoller;
 use crate::xdp::Device;
@@ -87,6 +87,7 @@ pub struct TcpIngress {
     lingering: VecDeque<Lingering>,
     now: Nanos,
     clock: ArrivalClock,
+    tcp_info: TcpInfo,
     cutoff: Nanos,
     counters: IngressCounters,
     /// The number of connections from other hosts that use kernel sockets, not AF_XDP.
@@ -122,6 +123,7 @@ impl TcpIngress {
             lingering: VecDeque::with_capacity(connections_max as usize + LINGERING_MAX),
             now: Nanos(0),
             clock: ArrivalClock::new(),
+            tcp_info: TcpInfo::new(),
             cutoff: Nanos(0),
             counters: IngressCounters::default(),
             remote_clients: 0,
@@ -298,7 +300,12 @@ impl TcpIngress {
         match read {
             Read::Bytes(bytes, timestamps) => {
                 self.counters.card_timestamps += u64::from(timestamps.card_delay_ns().is_some());
-                let arrived = client.stream.on_read(fd, bytes, &timestamps, &mut self.clock);
+                let arrived = client.stream.on_read(
+                    fd,
+                    bytes,
+                    &timestamps,
+                    (&mut self.clock, &mut self.tcp_info),
+                );
                 Received::Bytes(bytes, arrived)
             }
             Read::Empty => Received::Empty,

@@ -154,11 +154,11 @@ impl Stream {
         fd: RawFd,
         bytes: usize,
         timestamps: &Timestamps,
-        clock: &mut ArrivalClock,
+        (clock, tcp_info): (&mut ArrivalClock, &mut TcpInfo),
     ) -> Nanos {
         self.read_bytes += bytes as u64;
         // The kernel's last answer covers the bytes that had arrived by then.
-        let tcp = (self.read_bytes >= self.received_bytes).then(|| tcp_info(fd));
+        let tcp = (self.read_bytes >= self.received_bytes).then(|| tcp_info.of(fd));
         let now = clock.now();
         if let Some(tcp) = tcp {
             self.received_bytes = tcp.tcpi_bytes_received;
@@ -173,15 +173,28 @@ impl Stream {
     }
 }
 
-/// The kernel's counters of a connection. Those that it does not have are zero.
-fn tcp_info(fd: RawFd) -> libc::tcp_info {
-    // SAFETY: the structure holds only integers.
-    let mut tcp: libc::tcp_info = unsafe { std::mem::zeroed() };
-    let mut length = size_of_val(&tcp) as libc::socklen_t;
-    let into = (&raw mut tcp).cast();
-    // SAFETY: the kernel writes at most `length` bytes, which are ours.
-    unsafe { libc::getsockopt(fd, libc::IPPROTO_TCP, libc::TCP_INFO, into, &raw mut length) };
-    tcp
+/// The buffer for the kernel's counters of a connection. Those that it does not have stay zero.
+pub(super) struct TcpInfo(libc::tcp_info);
+
+impl TcpInfo {
+    pub(super) fn new() -> Self {
+        // SAFETY: the structure holds only integers.
+        Self(unsafe { std::mem::zeroed() })
+    }
+
+    #[inline]
+    fn of(&mut self, fd: RawFd) -> &libc::tcp_info {
+        let mut length = size_of_val(&self.0) as libc::socklen_t;
+        let into = (&raw mut self.0).cast();
+        // SAFETY: the kernel writes at most `length` bytes, which are ours.
+        let failed = unsafe {
+            libc::getsockopt(fd, libc::IPPROTO_TCP, libc::TCP_INFO, into, &raw mut length)
+        };
+        if failed != 0 {
+            *self = Self::new();
+        }
+        &self.0
+    }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use gavel_wire::server;
 impl Link {
     /// The connection's position and all its pending bytes, if it can join a batch. They must fit
     /// in `room`, which holds the copy for a client that does not read receive times.
-    #[inline]
+    #[inline(always)]
     pub(in crate::egress) fn batched_output<'a>(
         &self,
         now: Nanos,
@@ -42,8 +42,14 @@ impl Link {
         Some((cursor, &room[..copied.written_bytes]))
     }
 
+    /// True if all live reports are sent.
+    #[inline(always)]
+    pub(in crate::egress) fn has_sent_live(&self, windows: &Windows) -> bool {
+        self.live.is_some_and(|(slot, cursor)| cursor.number == windows.next(slot))
+    }
+
     /// Records that the socket has accepted some of [`Link::batched_output`].
-    #[inline]
+    #[inline(always)]
     pub(in crate::egress) fn on_batch_sent(
         &mut self,
         now: Nanos,
