@@ -3,6 +3,7 @@
 use super::arrival_order::{firms, frame, order};
 use super::*;
 use crate::executor::{Answered, Stage, may_take_steps};
+use crate::gateway::ready_connections::HOLD_GAP_NS_MAX;
 use gavel_link::announced;
 use gavel_types::{
     Account, CancelOrder, KillSwitch, MassAction, MassActionScope, MassActionType, Memo, OrderId,
@@ -193,11 +194,24 @@ fn a_long_mass_cancel_keeps_others_waiting_for_a_limited_time() {
     venue.send(TAKER, &order());
     assert_eq!(venue.logged_meanwhile(), [MAKER]);
     let began = venue.bench.net.time();
-    venue.bench.net.set_time(Nanos(began.0 + HOLD_UP_NS_MAX - 1));
-    assert_eq!(venue.logged_meanwhile(), []);
+    for ns in (0..HOLD_UP_NS_MAX).step_by(HOLD_GAP_NS_MAX as usize).chain([HOLD_UP_NS_MAX - 1]) {
+        venue.bench.net.set_time(Nanos(began.0 + ns));
+        assert_eq!(venue.logged_meanwhile(), []);
+    }
     venue.bench.net.set_time(Nanos(began.0 + HOLD_UP_NS_MAX));
     assert_eq!(venue.logged_meanwhile(), [TAKER]);
     assert_eq!((venue.logged(), venue.bench.gateway.counts().backlogs), (vec![MAKER], 1));
+}
+
+#[test]
+fn a_stall_of_the_node_does_not_cost_the_cancel_behind_a_mass_cancel_its_place() {
+    let mut venue = Venue::new();
+    venue.send(MAKER, &[mass_cancel(), cancel()].concat());
+    venue.send(TAKER, &order());
+    assert_eq!(venue.logged_meanwhile(), [MAKER]);
+    venue.bench.net.set_time(Nanos(venue.bench.net.time().0 + 2 * HOLD_UP_NS_MAX));
+    assert_eq!(venue.logged_meanwhile(), []);
+    assert_eq!(venue.logged(), [MAKER, TAKER]);
 }
 
 #[test]
