@@ -4,6 +4,7 @@ use super::agent_probe::{Feed, Observer, Probe, probe};
 use super::executor_queries::{self, Doorbell, Queries, Responder};
 use super::executor_state_paging::{self, PageReader, Pager};
 use super::latency::{self, Latency, Stamper};
+use super::write_times::WriteTimes;
 use crate::cluster::fail_stop::FailStop as Replicating;
 use crate::disk::fail_stop::FailStop as Journaling;
 use gavel_api::histogram::{BATCH, Histogram};
@@ -21,12 +22,8 @@ use gavel_replication::traffic::Traffic;
 use gavel_replication::{MemberStatus, ReplicatorCounts};
 use gavel_session::reference_data::ChangeReceipt;
 use gavel_types::{ConnId, Index, MoveCommand, Nanos, RulesVersion, Term};
-use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
-
-/// Most in-flight log writes that are timed at once.
-const WRITES_MAX: usize = 64;
 
 /// The gateway's counters, its ring to the sequencer, its connections, and its port's counters.
 type GatewaySample = (GatewayCounts, Occupancy, usize, IngressCounters);
@@ -80,10 +77,9 @@ pub(crate) fn probes(clock: &SystemClock, is_on: bool) -> (Probes, Readers) {
         submitted,
         stamper: written,
         clock: clock.clone(),
-        writes: VecDeque::with_capacity(WRITES_MAX),
+        writes: WriteTimes::new(),
         sample: JournalSample { batch_records: Histogram::new(BATCH), ..JournalSample::default() },
         block_seq: None,
-        completed: 0,
     };
     let gateway = probe(GatewayObserver { stamper: read, disconnects: requests }, is_on);
     let is_founded = Arc::<AtomicBool>::default();
@@ -179,13 +175,10 @@ pub(crate) struct JournalObserver {
     submitted: Stamper,
     stamper: Stamper,
     clock: SystemClock,
-    /// For each write in flight: the total number of blocks issued up to it, and its start time.
-    writes: VecDeque<(u64, Nanos)>,
+    writes: WriteTimes,
     sample: JournalSample,
-    /// The sequence number of the last durable block. `completed` counts the blocks that have
-    /// become durable in this process.
+    /// The sequence number of the last durable block.
     block_seq: Option<u64>,
-    completed: u64,
 }
 
 impl<S: LogStore> Observer<Journaling<S>> for JournalObserver {
@@ -200,19 +193,11 @@ impl<S: LogStore> Observer<Journaling<S>> for JournalObserver {
             return;
         }
         let time = self.clock.mono();
-        self.completed += durable.block_seq - before;
-        while let Some((_, issued)) = self.writes.pop_front_if(|write| write.0 <= self.completed) {
-            self.sample.write_ns.record(time.since(issued), 1);
-        }
+        self.writes.on_durable(durable.block_seq - before, time, &mut self.sample.write_ns);
         let records = counts.records - self.sample.counts.records;
         if records > 0 {
             self.sample.batch_records.record(records, 1);
-            if counts.blocks <= self.completed {
-                // A write to memory is complete within its duty cycle.
-                self.sample.write_ns.record(time.since(now), 1);
-            } else if self.writes.len() < WRITES_MAX {
-                self.writes.push_back((counts.blocks, time));
-            }
+            self.writes.on_issued(counts.blocks, (now, time), &mut self.sample.write_ns);
         }
         self.sample.counts = counts;
         self.submitted.reached_at(journal.0.submitted(), now, time);

@@ -28,6 +28,7 @@ pub(crate) mod symbol_move_export;
 pub(crate) mod table_documents;
 pub(crate) mod table_rows;
 mod table_usage;
+mod write_times;
 pub(crate) mod xdp_status;
 
 pub(crate) use hot_thread_counters::probes;
