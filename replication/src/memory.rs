@@ -77,6 +77,8 @@ struct State {
     probing: VecDeque<(u64, usize, usize, u64)>,
     /// By sender and receiver: the time until which the link is blocked.
     blocked: [[u64; NODES]; NODES],
+    /// By sender and receiver: a firewall drops all datagrams.
+    drops_datagrams: [[bool; NODES]; NODES],
     /// The node's link loses packets until then.
     lossy: [u64; NODES],
     /// One frame in this many has a byte changed; 0 for none.
@@ -108,6 +110,7 @@ impl Net {
             flying: Default::default(),
             probing: VecDeque::new(),
             blocked: [[0; NODES]; NODES],
+            drops_datagrams: [[false; NODES]; NODES],
             lossy: [0; NODES],
             garbles_one_in: 0,
             dialled: [NodeSet::from_word(u32::MAX); NODES],
@@ -187,6 +190,11 @@ impl Net {
     pub fn block(&self, from: usize, to: usize, until: u64) {
         let blocked = &mut self.state.borrow_mut().blocked[from][to];
         *blocked = until.max(*blocked);
+    }
+
+    /// Drops all datagrams in one direction of a link from now on, without notifying either node.
+    pub fn drop_datagrams(&self, from: usize, to: usize) {
+        self.state.borrow_mut().drops_datagrams[from][to] = true;
     }
 
     /// A node's link loses one packet in ten until then.
@@ -295,7 +303,7 @@ impl Peers for Wire {
                 state.streams[from][to].1 = at;
                 state.send(at, to, Cargo::Frame { from: source, epoch: Some(epoch), bytes });
             }
-            Lane::Datagram if blocked > now => {}
+            Lane::Datagram if blocked > now || state.drops_datagrams[from][to] => {}
             Lane::Datagram => {
                 let frame = Cargo::Frame { from: source, epoch: None, bytes };
                 if state.random.modulo(16) == 0 {

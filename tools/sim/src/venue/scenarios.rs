@@ -82,6 +82,28 @@ fn a_member_may_stop_in_a_cycle_just_after_reading_its_clocks() {
 }
 
 #[test]
+fn a_leader_keeps_its_lease_when_datagrams_suddenly_stop_in_either_direction() {
+    for seed in 1..=SEEDS {
+        let (mut world, at) = founded(seed);
+        until(&mut world, |world| world.is_whole().then_some(()));
+        let (outbound, inbound) = [(true, false), (false, true), (true, true)][seed as usize % 3];
+        for peer in (1..=3).filter(|peer| *peer != at + 1) {
+            if outbound {
+                world.setting.wires.drop_datagrams(at + 1, peer);
+            }
+            if inbound {
+                world.setting.wires.drop_datagrams(peer, at + 1);
+            }
+        }
+        let end = world.time() + 2_000 * MS;
+        until(&mut world, |world| {
+            assert!(world.holds_lease(at), "seed {seed}");
+            (world.time() >= end).then_some(())
+        });
+    }
+}
+
+#[test]
 fn a_member_is_not_removed_while_another_may_lack_history() {
     let (mut world, at) = founded(1);
     until(&mut world, |world| world.is_whole().then_some(()));
