@@ -13,7 +13,7 @@ use crate::xdp::CLIENTS_MAX;
 use crate::xdp::packet_headers::Route;
 use gavel_types::{ConnId, Nanos};
 use smoltcp::iface::{SocketHandle, SocketSet};
-use smoltcp::socket::tcp::{Socket, SocketBuffer};
+use smoltcp::socket::tcp::{Socket, SocketBuffer, State};
 use smoltcp::wire::TcpSeqNumber;
 use std::collections::HashMap;
 use std::net::SocketAddrV4;
@@ -77,6 +77,19 @@ impl Connection {
     #[inline(always)]
     pub(super) fn socket(&mut self) -> &mut Socket<'static> {
         self.set.get_mut(self.handle)
+    }
+
+    /// True of an open connection whose bytes are all read and acknowledged, in both directions.
+    #[inline]
+    pub(super) fn is_idle(&mut self) -> bool {
+        let is_open = matches!(self.phase, Phase::Open(_)) && !self.is_finished;
+        let has_acknowledged = self.sent.ack == self.expected + 1;
+        let socket = self.socket();
+        is_open
+            && has_acknowledged
+            && socket.state() == State::Established
+            && socket.send_queue() == 0
+            && socket.recv_queue() == 0
     }
 
     /// True if a SYN with this sequence number may take the entry over: it holds the handshake of

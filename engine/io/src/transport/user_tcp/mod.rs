@@ -186,7 +186,10 @@ impl Stack {
         let at = self.tcp.table.named(conn)?;
         let entry = &mut self.tcp.table.entries[at];
         let (most, arrived) = entry.arrivals.take(into.len()).unwrap_or_default();
-        Some(match entry.socket().recv_slice(&mut into[..most]) {
+        let socket = entry.socket();
+        let is_empty = most == 0 && socket.may_recv();
+        let read = if is_empty { Ok(0) } else { socket.recv_slice(&mut into[..most]) };
+        Some(match read {
             Ok(0) => {
                 entry.is_announced = false;
                 Received::Empty
@@ -423,11 +426,20 @@ impl Tcp {
     }
 
     /// Follows a segment. After a lone order smoltcp has nothing to send, so it is not asked: the
-    /// report will carry the acknowledgement, or else the timer sends one.
+    /// report will carry the acknowledgement, or else the timer sends one. The same holds after the
+    /// client's acknowledgement of that report.
     fn answer(&mut self, at: usize, link: &mut impl Link) {
-        match self.table.entries[at].delays_ack {
-            true => self.timers.advance(at, Nanos(self.now.0 + ACK_DELAY_NS)),
-            false => self.dispatch(at, link),
+        let entry = &mut self.table.entries[at];
+        if entry.delays_ack {
+            self.timers.advance(at, Nanos(self.now.0 + ACK_DELAY_NS));
+        } else if entry.is_idle()
+            && !self.timers.has_expired(at, self.now)
+            && let Some(client) = entry.client
+        {
+            link.note_client(at, ClientState::new(client, entry.route, [entry.sent.seq; 2]));
+            self.timers.set(at, NEVER);
+        } else {
+            self.dispatch(at, link);
         }
     }
 

@@ -32,6 +32,10 @@ impl Timers {
         self.set(at, due.min(self.due[at]));
     }
 
+    pub(super) fn has_expired(&self, at: usize, now: Nanos) -> bool {
+        self.due[at] <= now
+    }
+
     /// No timer expires before this time.
     pub(super) fn earliest(&self) -> Nanos {
         self.earliest
