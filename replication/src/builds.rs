@@ -118,7 +118,8 @@ impl Builds {
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Sends this node's advert to the peers that lack it. Called once per heartbeat interval.
-    pub(crate) fn advertise(&mut self) {
+    /// False if none does.
+    pub(crate) fn advertise(&mut self) -> bool {
         let advert = Advert {
             reads: READS,
             declines_lead: self.declines_lead(),
@@ -133,12 +134,14 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             builds.sent_at = self.mono;
             builds.sent_to = NodeSet::EMPTY;
         }
-        for node in dialled.without(builds.sent_to).iter() {
+        let lacking = dialled.without(builds.sent_to);
+        for node in lacking.iter() {
             let head = Note::Advert(advert).head(self.raft.id(), node);
             if self.peers.send(node, Lane::Stream, head.bytes(), &[]) {
                 builds.sent_to.insert(node);
             }
         }
+        !lacking.is_empty()
     }
 }
 

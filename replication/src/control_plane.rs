@@ -21,12 +21,16 @@ use gavel_types::Nanos;
 const CHORE_DELAY_NS_MAX: u64 = 1_000_000;
 
 /// The work that is due once in a heartbeat interval, in pieces that each take one duty cycle.
+/// One that has nothing to send leaves its cycle to the next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Chore {
     #[default]
+    Summaries,
     Members,
+    Roster,
     Health,
-    Peers,
+    Pings,
+    Advert,
     Leadership,
 }
 
@@ -89,7 +93,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         // Heartbeats and their answers are a piece of their own, and a chore waits for the next.
         let is_overdue = self.mono.since(self.chore_at()) > CHORE_DELAY_NS_MAX;
         if self.mono >= self.chore_at() && (self.out.send.is_empty() || is_overdue) {
-            self.do_chore();
+            while !self.do_chore() {}
             self.look_at_fitness();
             self.look_at_handover();
         }
@@ -125,37 +129,40 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// When the next chore is due (monotone).
     fn chore_at(&self) -> Nanos {
         let Chores { next, began_at, .. } = self.chores;
-        if next == Chore::Members { Nanos(began_at.0 + self.heartbeat_ns) } else { began_at }
+        if next == Chore::Summaries { Nanos(began_at.0 + self.heartbeat_ns) } else { began_at }
     }
 
-    fn do_chore(&mut self) {
-        self.chores.next = match self.chores.next {
-            Chore::Members => {
+    /// Does the next chore. False if it has not used its duty cycle.
+    fn do_chore(&mut self) -> bool {
+        let (is_used, next) = match self.chores.next {
+            Chore::Summaries => {
                 self.chores.began_at = self.mono;
                 self.note_round();
-                self.repeat_summaries();
+                (self.repeat_summaries(), Chore::Members)
+            }
+            Chore::Members => {
                 self.check_incarnations();
                 self.go_on_with_members();
-                Chore::Health
+                (true, Chore::Roster)
             }
+            Chore::Roster => (self.report_roster(), Chore::Health),
             Chore::Health => {
                 self.look_at_digests();
                 self.look_at_impairment();
                 self.look_at_health();
-                Chore::Peers
+                (true, Chore::Pings)
             }
-            Chore::Peers => {
-                self.ping();
-                self.advertise();
-                Chore::Leadership
-            }
+            Chore::Pings => (self.ping(), Chore::Advert),
+            Chore::Advert => (self.advertise(), Chore::Leadership),
             Chore::Leadership => {
                 self.renew_term();
                 self.publish_needed();
                 self.shed_lead();
                 self.probe_dead();
-                Chore::Members
+                (true, Chore::Summaries)
             }
         };
+        self.chores.next = next;
+        is_used
     }
 }

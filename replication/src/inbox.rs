@@ -94,11 +94,11 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 if !self.take_frame(from, bytes, buffers) {
                     break;
                 }
-                // Reports leave before the other standbys' acknowledgements are read. A datagram
-                // for the control plane gets a cycle of its own; the rest of a stream would wake no
-                // sleeping tile. But no timer is judged before all frames are read.
-                let is_control = !self.is_steady() && lane == Lane::Datagram;
-                if self.mono < control_at && (is_control || self.has_released_all(released)) {
+                // Reports leave before the other standbys' acknowledgements are read, and a frame
+                // for the control plane gets a cycle of its own. But no timer is judged before all
+                // frames are read.
+                if self.mono < control_at && (!self.is_steady() || self.has_released_all(released))
+                {
                     break;
                 }
             } else {

@@ -182,11 +182,12 @@ impl Pings {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Pings all peers every `PING_HEARTBEATS` calls. Called once per heartbeat interval.
-    pub(crate) fn ping(&mut self) {
+    /// Pings all peers every `PING_HEARTBEATS` calls, and then returns true. Called once per
+    /// heartbeat interval.
+    pub(crate) fn ping(&mut self) -> bool {
         self.pings.heartbeats += 1;
         if !self.pings.heartbeats.is_multiple_of(PING_HEARTBEATS) {
-            return;
+            return false;
         }
         self.pings.begin(self.utc);
         let durable = self.raft.durable().index.min(self.raft.commit());
@@ -198,6 +199,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         for node in self.dialled().and(self.builds.reading(READS_PINGS)).iter() {
             self.peers.send(node, lane, note.head(self.raft.id(), node).bytes(), &[]);
         }
+        true
     }
 
     pub(crate) fn on_ping(

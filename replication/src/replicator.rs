@@ -178,6 +178,8 @@ pub struct Replicator<P, V, A> {
     pub(crate) control_watch: ControlWatch,
     /// When the next duty cycle is due without new input (monotone).
     timer_at: Nanos,
+    /// The last cycle has run the control plane, and has not read all frames.
+    has_frames_left: bool,
     pub(crate) is_fit: bool,
     /// Most records of a leader that are not committed.
     pub(crate) uncommitted_max: u64,
@@ -309,6 +311,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             chores: Chores::default(),
             control_watch: ControlWatch::default(),
             timer_at: AT_ONCE,
+            has_frames_left: false,
             is_fit: true,
             uncommitted_max: plan.window_records as u64 / 2,
             heartbeat_ns: plan.timing.heartbeat_ns,
@@ -496,6 +499,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     fn hear_peers(&mut self) -> usize {
         let progress = |raft: &Raft| (raft.term(), raft.log().last().index, raft.commit());
         let before = progress(&self.raft);
+        self.has_frames_left = false;
         let heard @ 1.. = self.take_events() else { return 0 };
         if self.leads.is_none() {
             self.publish_if_steady();
@@ -529,10 +533,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         let has_records = !self.links.records.is_empty();
         if has_records && !self.surge.is_gathering()
             || self.links.durable.has_left(self.durable_seen)
-            || self.peers.has_input()
             || self.has_control_input()
         {
             return AT_ONCE;
+        }
+        if self.peers.has_input() {
+            // Frames that the last cycle has left count as a timer, because they may wake no tile.
+            return if self.has_frames_left { now } else { AT_ONCE };
         }
         // As a timer it runs once in a turn, by when the surge has grown or has ended.
         if has_records {
@@ -544,7 +551,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
 
     /// Only the durable index comes from the journal.
     #[inline(always)]
-    fn has_backflow(&mut self, _: Nanos) -> bool {
+    fn has_feedback(&mut self, _: Nanos) -> bool {
         self.links.durable.has_left(self.durable_seen)
     }
 
@@ -594,6 +601,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
         if self.mono >= self.control_at && self.fault.is_none() {
             core::hint::cold_path();
             work += self.run_control_plane();
+            self.has_frames_left = self.is_steady() && self.peers.has_input();
         }
         work += usize::from(self.append_delay.end_cycle());
         self.set_timer();

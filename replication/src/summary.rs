@@ -153,8 +153,9 @@ impl Summaries {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Resends summaries and expires old ones. Called once per heartbeat interval.
-    pub(crate) fn repeat_summaries(&mut self) {
+    /// Resends summaries and expires old ones. Called once per heartbeat interval. False if none
+    /// was due.
+    pub(crate) fn repeat_summaries(&mut self) -> bool {
         // The peers take turns, which keeps this chore short.
         let turn = self.summaries.heartbeats % SUMMARY_HEARTBEATS;
         let due = self.dialled().filter(|node| u64::from(node.0) % SUMMARY_HEARTBEATS == turn);
@@ -166,6 +167,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         old.without(self.dialled()).iter().for_each(|node| self.summaries.forget(node));
         self.compare_handshakes();
         self.send_summaries();
+        !due.is_empty()
     }
 
     /// Sends the due summaries, once this node's incarnation and disk id are durable.

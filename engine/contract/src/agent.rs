@@ -40,7 +40,7 @@ pub trait Agent {
 
     /// True if an agent that comes later in the turn has left input that must not wait for the next
     /// turn.
-    fn has_backflow(&mut self, now: Nanos) -> bool {
+    fn has_feedback(&mut self, now: Nanos) -> bool {
         self.due_at(now) == AT_ONCE
     }
 
@@ -63,8 +63,8 @@ impl<A: Agent + ?Sized> Agent for Box<A> {
         (**self).due_at(now)
     }
 
-    fn has_backflow(&mut self, now: Nanos) -> bool {
-        (**self).has_backflow(now)
+    fn has_feedback(&mut self, now: Nanos) -> bool {
+        (**self).has_feedback(now)
     }
 
     fn publish_metrics(&mut self, now: Nanos, busy_ns: u64) {

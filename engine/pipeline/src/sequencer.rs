@@ -450,7 +450,7 @@ impl Agent for Sequencer {
 
     /// Only a follower's records come from the replicator.
     #[inline(always)]
-    fn has_backflow(&mut self, now: Nanos) -> bool {
+    fn has_feedback(&mut self, now: Nanos) -> bool {
         self.member.as_ref().is_some_and(|it| it.follows() && it.due_at(now) == AT_ONCE)
     }
 

@@ -124,7 +124,7 @@ impl RosterSync {
 }
 
 impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
-    /// Exchanges roster updates with the host and the peers. Called once per heartbeat interval.
+    /// Exchanges roster updates with the host. Called once per heartbeat interval.
     pub(super) fn sync_roster(&mut self) {
         while let Some(version) = self.links.roster.stored.pop() {
             self.members.sync.stored = version;
@@ -146,9 +146,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             self.members.sync.handed = wanted;
         }
         self.down = self.down.and(dialled);
-        if self.members.sync.stored == version && self.votes.are_settled() {
-            self.send_report(dialled);
-        }
         if self.raft.role() == Role::Leader && self.majority_reports(|_| true) {
             self.members.sync.read_in = self.raft.term();
         }
@@ -179,11 +176,15 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         Report { term, disk, version: self.members.sync.stored }
     }
 
-    fn send_report(&mut self, dialled: NodeSet) {
-        // Report only a durable term: send nothing while a new hard state waits to be written.
-        if self.out.hard_state.is_some() {
-            return;
+    /// Reports the roster to the peers that lack it. Called once per heartbeat interval. False if
+    /// none does, or it cannot be reported yet.
+    pub(crate) fn report_roster(&mut self) -> bool {
+        // Only a stored roster and a durable term are reported.
+        let is_stored = self.members.sync.stored == self.members.roster.version;
+        if !is_stored || !self.votes.are_settled() || self.out.hard_state.is_some() {
+            return false;
         }
+        let dialled = self.dialled();
         let report = self.own_report();
         let sync = &mut self.members.sync;
         let is_due = self.mono.since(sync.sent_at) >= REPORT_HEARTBEATS * self.heartbeat_ns;
@@ -192,7 +193,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             sync.sent_at = self.mono;
             sync.sent_to = NodeSet::EMPTY;
         }
-        for node in dialled.without(sync.sent_to).iter() {
+        let lacking = dialled.without(sync.sent_to);
+        for node in lacking.iter() {
             let mut buffer = [0; ROSTER_BYTES_MAX];
             let mut bytes = self.members.roster.encode(&mut buffer);
             // Send only the version of an unedited roster: no peer would adopt it, and an older
@@ -206,6 +208,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 sync.sent_to.insert(node);
             }
         }
+        !lacking.is_empty()
     }
 
     /// A peer reported its roster.

@@ -30,8 +30,8 @@ impl Agent for FailStop {
     }
 
     #[inline(always)]
-    fn has_backflow(&mut self, now: Nanos) -> bool {
-        self.0.has_backflow(now)
+    fn has_feedback(&mut self, now: Nanos) -> bool {
+        self.0.has_feedback(now)
     }
 
     #[inline(always)]

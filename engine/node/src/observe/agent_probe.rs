@@ -86,8 +86,8 @@ impl<A: Agent, O: Observer<A, Counts = T>, T> Agent for Probed<A, O, T> {
     }
 
     #[inline(always)]
-    fn has_backflow(&mut self, now: Nanos) -> bool {
-        self.agent.has_backflow(now)
+    fn has_feedback(&mut self, now: Nanos) -> bool {
+        self.agent.has_feedback(now)
     }
 
     #[cold]

@@ -105,10 +105,10 @@ impl<G: Agent, S: Agent, R: Agent, J: Agent, X: Agent, E: Agent> Turns
         // At a standby data flows backwards twice, so that it writes an append and acknowledges it
         // in the turn in which it has read it.
         if turn.offer::<2>(&mut self.replicator, mono, &mut timer) {
-            turn.offer_backflow::<1>(&mut self.sequencer, mono);
+            turn.offer_feedback::<1>(&mut self.sequencer, mono);
         }
         if turn.offer::<3>(&mut self.journal, mono, &mut timer) {
-            turn.offer_backflow::<2>(&mut self.replicator, mono);
+            turn.offer_feedback::<2>(&mut self.replicator, mono);
         }
         turn.offer::<4>(&mut self.executor, mono, &mut timer);
         turn.offer::<5>(&mut self.egress, mono, &mut timer);
@@ -170,9 +170,9 @@ impl<F: Fn() -> Nanos> Runner<F> {
     }
 
     #[inline(always)]
-    fn offer_backflow<const PLACE: usize>(&mut self, agent: &mut Option<impl Agent>, mono: Nanos) {
+    fn offer_feedback<const PLACE: usize>(&mut self, agent: &mut Option<impl Agent>, mono: Nanos) {
         if let Some(agent) = agent
-            && agent.has_backflow(mono)
+            && agent.has_feedback(mono)
         {
             self.run::<PLACE>(agent);
         }

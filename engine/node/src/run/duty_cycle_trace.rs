@@ -69,8 +69,8 @@ impl<A: Agent> Agent for Traced<A> {
     }
 
     #[inline(always)]
-    fn has_backflow(&mut self, now: Nanos) -> bool {
-        self.agent.has_backflow(now)
+    fn has_feedback(&mut self, now: Nanos) -> bool {
+        self.agent.has_feedback(now)
     }
 
     fn publish_metrics(&mut self, now: Nanos, busy_ns: u64) {
