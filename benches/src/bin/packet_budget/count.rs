@@ -31,6 +31,8 @@ const IDLE_TIME: Duration = Duration::from_millis(100);
 const IDLE_STEPS: u32 = 50;
 /// An order is answered within this many turns of each node.
 const TURNS_MAX: usize = 20;
+/// After so many turns at one moment, an agent that runs without work is only polling.
+const CONTROL_TURNS_MAX: usize = 32;
 /// The time in which the members find out that datagrams bypass the kernel.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The members must bear with being traced, which can take seconds.
@@ -199,9 +201,11 @@ fn idle_period(traced: &Traced, nodes: &mut [Node], clock: &mut StoppedClock) ->
 fn settle(nodes: &mut [Node], clock: &StoppedClock) -> Result<Vec<Vec<u64>>> {
     let mut turns = vec![Vec::new(); nodes.len()];
     let mut idle_in_a_row = 0;
-    for at in (0..nodes.len()).cycle().take(TURNS_MAX * nodes.len()) {
+    for at in (0..nodes.len()).cycle().take((TURNS_MAX + CONTROL_TURNS_MAX) * nodes.len()) {
         let burst = nodes[at].run_first_tile(clock)?;
-        idle_in_a_row = if burst.has_worked() { 0 } else { idle_in_a_row + 1 };
+        // A tile yields after each control frame too, but reads UTC for it.
+        let may_have_frames = burst.clock_readings > 1 && turns[at].len() < CONTROL_TURNS_MAX;
+        idle_in_a_row = if burst.has_worked() || may_have_frames { 0 } else { idle_in_a_row + 1 };
         turns[at].extend(burst.turns);
         if idle_in_a_row == nodes.len() {
             return Ok(turns);
