@@ -37,7 +37,8 @@ use gavel_types::{Command, CommandKind, Feature, Index, LogRecord, Nanos, Stamp,
 
 /// Most commands stamped in one duty cycle.
 pub const COMMANDS_PER_CYCLE: usize = 256;
-/// The transfers of the admin API after which waiting clients have a turn.
+/// The transfers of the admin API after which waiting clients have a turn. If none waits, the duty
+/// cycle ends, so that the gateway can read.
 const TRANSFERS_PER_TURN: u8 = 32;
 
 /// The longest time between two duty cycles (ns). A much longer one is a stall of the thread.
@@ -253,7 +254,7 @@ impl Sequencer {
     #[cold]
     fn gives_clients_a_turn(&mut self) -> bool {
         self.transfers = (self.transfers + 1) % (TRANSFERS_PER_TURN + 1);
-        self.transfers == 0 && self.links.gateway.waiting() > 0
+        self.transfers == 0
     }
 
     /// Phase changes due by the log's last timestamp are already logged, perhaps by another leader.

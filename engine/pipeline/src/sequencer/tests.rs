@@ -23,16 +23,23 @@ fn a_client_does_not_wait_for_a_whole_batch_of_transfers() {
     let (mut control_in, control) = ring(64);
     let (mut gateway_in, gateway) = ring(4);
     let (journal, mut journal_out) = ring(128);
-    let (executor, _executor_out) = ring(128);
+    let (executor, _executor_out) = ring(256);
     let (_ticks_in, ticks) = ring(1);
     let links = SequencerLinks { control, gateway, journal, executor, ticks };
     gateway_in.push(admin(1));
     for _ in 0..64 {
         control_in.push(Command { kind: CommandKind::Transfer.code(), ..admin(2) });
     }
-    assert_eq!(Sequencer::new(links, START).duty_cycle(at(150)), 65);
+    let mut sequencer = Sequencer::new(links, START);
+    assert_eq!(sequencer.duty_cycle(at(150)), 65);
     let place = core::iter::from_fn(|| journal_out.pop()).position(|it| it.command == admin(1));
     assert_eq!(place, Some(TRANSFERS_PER_TURN.into()));
+
+    for _ in 0..64 {
+        control_in.push(Command { kind: CommandKind::Transfer.code(), ..admin(2) });
+    }
+    let cycles = [(); 3].map(|()| sequencer.duty_cycle(at(150)));
+    assert_eq!(cycles, [0, 32, 32], "the gateway may find a client between the runs");
 }
 
 #[test]
