@@ -538,8 +538,9 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Agent for Replicator<P, V, A> {
             return AT_ONCE;
         }
         if self.peers.has_input() {
-            // Frames that the last cycle has left count as a timer, because they may wake no tile.
-            return if self.has_frames_left { now } else { AT_ONCE };
+            // Frames that the last cycle has left may wake no tile, so they count as a timer. It
+            // is older than all others, because an acknowledgement may be among them.
+            return if self.has_frames_left { Nanos(1) } else { AT_ONCE };
         }
         // As a timer it runs once in a turn, by when the surge has grown or has ended.
         if has_records {

@@ -4,6 +4,7 @@ use super::PROFILES;
 use super::member::{REPLICATOR, SHADOW};
 use super::world::{MS, World};
 use crate::shared::outcome::Setup;
+use gavel_contract::{AT_ONCE, Agent};
 use gavel_replication::{ControlRequest, MemberChange};
 
 const SEEDS: u64 = 12;
@@ -101,6 +102,28 @@ fn a_leader_keeps_its_lease_when_datagrams_suddenly_stop_in_either_direction() {
             (world.time() >= end).then_some(())
         });
     }
+}
+
+#[test]
+fn frames_that_a_cycle_leaves_are_due_before_other_timers() {
+    let left_due_at = |seed| {
+        let (mut world, leader) = founded(seed);
+        let steady = world.time() + 3_000 * MS;
+        until(&mut world, |world| (world.is_whole() && world.time() >= steady).then_some(()));
+        let at = (leader + 1) % 3;
+        let now = world.now(at);
+        // Only the leader runs, so its heartbeats queue up.
+        for _ in 0..150 {
+            let now = world.now(leader);
+            world.members[leader].turn(REPLICATOR, now, &world.setting);
+            world.setting.wires.advance(MS);
+        }
+        let replicator = &mut world.members[at].process.as_mut().unwrap().replicator;
+        replicator.duty_cycle(now);
+        let due_at = replicator.due_at(now.mono);
+        (due_at != AT_ONCE).then_some(due_at.0)
+    };
+    assert_eq!((1..=SEEDS).filter_map(left_due_at).min(), Some(1));
 }
 
 #[test]
