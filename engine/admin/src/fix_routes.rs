@@ -17,6 +17,7 @@ const ANY: Values = Values::Between(0, u64::MAX);
 /// The most instruments in one request for prices.
 const PRICES_SYMBOLS_MAX: usize = 256;
 
+pub(crate) const TABLE_ROUTE: &str = "GET /admin/fix/table";
 pub(crate) const TABLE: &[Parameter] = &[("known", ANY, "The revision that the caller has")];
 pub(crate) const FILLS: &[Parameter] = &[
     ("after", Values::Text, "Only rows after this cursor"),

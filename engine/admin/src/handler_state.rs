@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
-/// Most reads that run at once in each of two queues: one for quick reads, one for slow reads.
+/// Most reads that run at once in each of three queues: for quick reads, slow reads and FIX Logons.
 pub(crate) const READERS_MAX: usize = 4;
 
 /// Most stops (changes that take a right away) that run at once in each of three queues, or lanes:
@@ -27,6 +27,8 @@ pub(crate) struct Api {
     pub(crate) changes: Arc<Changes>,
     pub(crate) readers: Arc<Semaphore>,
     pub(crate) slow_readers: Arc<Semaphore>,
+    /// The lane of the read that a FIX Logon waits for. Slow reads must not keep firms out.
+    pub(crate) logons: Arc<Semaphore>,
     pub(crate) writer: Arc<Semaphore>,
     /// The lane for changes of limits and bands. They do not wait for the shadow, and they run one
     /// at a time because each builds on the values in force.
@@ -56,6 +58,7 @@ impl Api {
             changes,
             readers: lane(READERS_MAX),
             slow_readers: lane(READERS_MAX),
+            logons: lane(READERS_MAX),
             writer: lane(1),
             limits: lane(1),
             transfers: lane(1),

@@ -206,13 +206,12 @@ pub(crate) static ROUTES: &[Route] = &[
         .stale()
         .slow(),
     read::<FixVenue>(
-        "GET /admin/fix/table",
+        fix_routes::TABLE_ROUTE,
         "The FIX sessions with their password hashes",
         fix_routes::table,
     )
     .query(fix_routes::TABLE)
     .stale()
-    .slow()
     .role(Gateway),
     read::<FixFeed>("GET /admin/fix/feed", "Whether the feed shows whole books", |api, _| {
         ok(&api.node.fix_feed()?)

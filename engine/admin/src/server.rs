@@ -7,6 +7,7 @@
 use crate::access_control::{self, Access, Remote, User};
 use crate::authenticated_request::{Call, Reply};
 use crate::change_pipeline::{Changes, Until};
+use crate::fix_routes::TABLE_ROUTE;
 use crate::handler_state::{Api, READERS_MAX, STOPS_MAX};
 use crate::node_trait::Node;
 use crate::read_handlers;
@@ -64,7 +65,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(2 * READERS_MAX + 3 + 3 * STOPS_MAX)
+        .max_blocking_threads(3 * READERS_MAX + 3 + 3 * STOPS_MAX)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     listener.set_nonblocking(true)?;
@@ -184,6 +185,7 @@ async fn handle(
             Some(Change::SetLimits(..) | Change::SetBands(..)) => &api.limits,
             _ => &api.writer,
         },
+        (false, _) if route.request == TABLE_ROUTE => &api.logons,
         (false, _) if route.is_slow => &api.slow_readers,
         (false, _) => &api.readers,
     };

@@ -6,6 +6,8 @@ use crate::venue::{CONFIG, GAVEL, Venue, WITHIN, wait};
 use gavel_client::{Client, Limit};
 use gavel_lab::gateways::PrivateGateways;
 use gavel_types::{ClOrdId, Price, Qty, Side, SymbolId, TimeInForce};
+use std::io::Write;
+use std::net::TcpStream;
 use std::ops::Range;
 use std::path::Path;
 
@@ -31,6 +33,18 @@ fn flood(client: &mut Client, numbers: Range<u64>, in_flight: usize) {
             assert!(client.poll_until(WITHIN, &mut |_| {}, |it| it.in_flight() == 0).unwrap());
         }
     }
+}
+
+/// Sends a node more reads that wait for its shadow than it runs at once.
+fn wait_for_shadow(venue: &Venue, at: usize) -> [TcpStream; 8] {
+    let url = std::fs::read_to_string(venue.path(&format!("nodes/node-{}/admin.url", at + 1)));
+    let url = url.unwrap();
+    let host = url.trim().trim_start_matches("http://");
+    std::array::from_fn(|_| {
+        let mut socket = TcpStream::connect(host).unwrap();
+        write!(socket, "GET /admin/fix/sessions HTTP/1.1\r\nHost: {host}\r\n\r\n").unwrap();
+        socket
+    })
 }
 
 #[test]
@@ -66,6 +80,8 @@ fn a_logon_does_not_wait_for_the_shadow_of_a_new_primary() {
     }
     cluster.kill(first).unwrap();
     let second = place(leader(&cluster));
+    let survivors = (0..3).filter(|at| *at != place(first));
+    let _reads = Vec::from_iter(survivors.flat_map(|at| wait_for_shadow(&venue, at)));
     firm.log_on(gateways.0[standby].fix, "");
     assert!(lag(second) > LAG / 100, "the Logon waited until the shadow had caught up");
 }
