@@ -25,6 +25,8 @@ use std::process::ExitCode;
 const BASELINE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/packet_budget.json");
 /// Checksums, ciphers and copies choose their code by the CPU, so it differs between machines.
 const CODE_GROWTH_MAX: f64 = 1.1;
+/// The baseline is of a CPU with VAES. Without it, AES-GCM adds up to an eighth to a count.
+const INSTRUCTIONS_GROWTH_MAX_WITHOUT_VAES: f64 = 1.2;
 /// A node times a sample of its orders, and the slower the host, the larger the sample.
 const CLOCK_READINGS_GROWTH_MAX: f64 = 1.3;
 /// Timers and heartbeats of several nodes may fall into one turn.
@@ -83,20 +85,20 @@ impl Counts {
         [self.system_calls.len() as u64, self.wake_ups, self.hops]
     }
 
-    /// The counts that may grow by [`CODE_GROWTH_MAX`].
+    /// The counts that may grow by [`code_growth_max`].
     fn code(&self) -> [u64; 4] {
         [self.code_lines, self.instructions, self.to_first_send, self.to_report]
     }
 
     fn is_within(&self, baseline: &Self) -> bool {
         let mut events = self.events().into_iter().zip(baseline.events());
-        let mut code = self.code().into_iter().zip(baseline.code());
+        let mut code = self.code().into_iter().zip(baseline.code()).zip(code_growth_max());
         self.packets <= baseline.packets + PACKETS_GROWTH_MAX
             && self.clock_readings as f64
                 <= baseline.clock_readings as f64 * CLOCK_READINGS_GROWTH_MAX
             && self.largest_turn <= baseline.largest_turn * LARGEST_TURN_GROWTH_MAX
             && events.all(|(found, allowed)| found <= allowed)
-            && code.all(|(found, allowed)| found as f64 <= allowed as f64 * CODE_GROWTH_MAX)
+            && code.all(|((found, allowed), growth)| found as f64 <= allowed as f64 * growth)
     }
 
     fn print_heading() {
@@ -119,6 +121,16 @@ impl Counts {
             self.packets
         );
     }
+}
+
+/// By how much each of [`Counts::code`] may exceed its baseline on this CPU.
+fn code_growth_max() -> [f64; 4] {
+    let has_vaes = cfg_select! {
+        target_arch = "x86_64" => is_x86_feature_detected!("vaes"),
+        _ => true,
+    };
+    let most = if has_vaes { CODE_GROWTH_MAX } else { INSTRUCTIONS_GROWTH_MAX_WITHOUT_VAES };
+    [CODE_GROWTH_MAX, most, most, most]
 }
 
 fn main() -> ExitCode {
