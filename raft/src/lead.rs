@@ -436,8 +436,8 @@ impl Raft {
     /// SAFETY 6: advances `held`, the last entry received by a majority and durable on one node.
     #[inline]
     fn settle_held(&mut self, received: Index, own_durable: Index) {
-        // The leader's own disk counts, and is usually the first.
-        let is_somewhere = own_durable >= received;
+        // The leader's own disk is usually the first. It counts unless the leader is leaving.
+        let is_somewhere = own_durable >= received && self.config().replicas().has(self.options.id);
         let held =
             if is_somewhere { received } else { received.min(Index(self.durable_somewhere())) };
         if held >= self.lead.own_first {
