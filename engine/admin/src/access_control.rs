@@ -1,25 +1,31 @@
 //! Authentication, roles, and the checks that keep other web sites out.
 //!
 //! Inputs -> outputs: request headers and a client certificate's name -> a [`User`] or a refusal.
-//! Invariants: without configured users only a loopback caller that also addresses a loopback host
-//! is served (against DNS rebinding); a request from another origin is never served (against CSRF).
+//! Invariants: without configured users only root and the node's user are admins, and a caller
+//! without a token must address a loopback host (against DNS rebinding); a request from another
+//! origin is never served (against CSRF).
 //! Not here: reading token files (the node), verifying certificates (tls.rs).
 
 use axum::http::HeaderMap;
 use base64::Engine;
 pub use gavel_api::is_loopback;
+use gavel_api::local_caller::is_forwarded;
 use gavel_api::tls::{ClientChain, ServerTls};
 use gavel_api::{Problem, sha256_hex};
 use std::net::SocketAddr;
 
+/// The code of the refusal of a *guest*: a caller on this host who has no rights of their own, and
+/// no token. A guest gets the probes and the public routes.
+pub(crate) const GUEST: &str = "not_the_nodes_user";
+
 /// What a user may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// Reads status, metrics, sessions, limits and the audit trail.
+    /// Reads status, metrics, sessions and the audit trail, but no firm's fees or limits.
     Viewer,
     /// As Viewer, and runs the venue, the node and the cluster.
     Operator,
-    /// As Viewer, and reads the trades and positions of firms.
+    /// As Viewer, and reads the trades, positions and limits of firms.
     Clearing,
     /// As Clearing, and uses kill switches, mass cancels, limits, disconnects and busts.
     Risk,
@@ -32,7 +38,8 @@ pub enum Role {
 }
 
 impl Role {
-    pub(crate) const ALL: [Self; 7] = [
+    /// Every role.
+    pub const ALL: [Self; 7] = [
         Self::Viewer,
         Self::Clearing,
         Self::Gateway,
@@ -48,7 +55,9 @@ impl Role {
         Self::ALL.into_iter().find(|role| role.name() == name)
     }
 
-    pub(crate) fn name(self) -> &'static str {
+    /// The role's name in the configuration.
+    #[must_use]
+    pub fn name(self) -> &'static str {
         match self {
             Self::Viewer => "viewer",
             Self::Operator => "operator",
@@ -78,6 +87,10 @@ impl User {
         Self { name: name.into(), role, token_digest }
     }
 
+    pub(crate) fn is_viewer(&self) -> bool {
+        self.role == Role::Viewer
+    }
+
     pub(crate) fn require(&self, needed: Role) -> Result<(), Problem> {
         let is_included = matches!(
             (self.role, needed),
@@ -102,13 +115,19 @@ impl User {
 pub(crate) struct Remote {
     pub(crate) address: SocketAddr,
     pub(crate) chain: ClientChain,
+    /// The id of the user of this host who has made the connection, if that is known.
+    pub(crate) local_user: Option<u32>,
 }
 
 /// The access rules of a node.
 #[derive(Debug, Default)]
 pub struct Access {
-    /// If empty, every caller on loopback is an admin.
+    /// Those of `admin.users`. If there is one, every caller needs credentials.
     pub users: Vec<User>,
+    /// Those of `--token-dir`. They take no right from `local_admins`.
+    pub token_dir_users: Vec<User>,
+    /// The ids of the users of this host who are admins while `users` is empty.
+    pub local_admins: Vec<u32>,
     /// Health probes give their bare status without credentials.
     pub open_probes: bool,
     /// `None` for plain HTTP.
@@ -121,17 +140,13 @@ impl Access {
         headers: &HeaderMap,
         remote: &Remote,
     ) -> Result<User, Problem> {
-        if self.users.is_empty() {
-            // A browser always sends Host; HTTP/1.0 health checks do not.
-            let is_local = header(headers, "host").is_none_or(is_loopback);
-            if is_local && remote.address.ip().to_canonical().is_loopback() {
-                return Ok(User::new("local", Role::Admin, None));
-            }
-            let detail = "Without admin.users the node must be addressed as localhost or by a \
-                          loopback address.";
-            return Err(Problem::new(403, "foreign_host", detail));
-        }
         let digest = token(headers).map(|token| sha256_hex(token.as_bytes()));
+        if self.users.is_empty() {
+            let by_host = self.authenticate_by_host(headers, remote);
+            if by_host.is_ok() || digest.is_none() || self.token_dir_users.is_empty() {
+                return by_host;
+            }
+        }
         let tls = self.tls.as_ref().filter(|_| digest.is_none());
         let certified = tls.filter(|_| !remote.chain.is_empty());
         let certified = certified.map(|tls| tls.client_name(&remote.chain));
@@ -151,10 +166,34 @@ impl Access {
         })
     }
 
+    /// Decides by the user of this host who has made the connection.
+    fn authenticate_by_host(&self, headers: &HeaderMap, remote: &Remote) -> Result<User, Problem> {
+        // A browser always sends Host; HTTP/1.0 health checks do not.
+        let names_loopback = header(headers, "host").is_none_or(is_loopback);
+        if !names_loopback || !remote.address.ip().to_canonical().is_loopback() {
+            let detail = "Without admin.users the node must be addressed as localhost or by a \
+                          loopback address.";
+            return Err(Problem::new(403, "foreign_host", detail));
+        }
+        let cause = match remote.local_user {
+            _ if is_forwarded(headers) => "a proxy has forwarded the request".into(),
+            Some(id) if self.local_admins.contains(&id) => {
+                return Ok(User::new("local", Role::Admin, None));
+            }
+            Some(id) => format!("the caller has the user id {id}"),
+            None => "the caller's user is unknown".into(),
+        };
+        let detail = format!(
+            "Only root and the node's user may do this without a token, and {cause}. Run it with \
+             sudo, or send a token (gavel --token-file) of admin.users or gaveld --token-dir."
+        );
+        Err(Problem::new(403, GUEST, detail))
+    }
+
     /// Finds the user with this token digest or, without a token, the user named by the client
     /// certificate.
     fn user(&self, digest: Option<&String>, certified: Option<&String>) -> Option<&User> {
-        self.users.iter().find(|user| {
+        self.users.iter().chain(&self.token_dir_users).find(|user| {
             user.token_digest.as_ref() == digest
                 && (digest.is_some() || certified == Some(&user.name))
         })
@@ -196,14 +235,40 @@ fn token(headers: &HeaderMap) -> Option<String> {
 mod tests {
     use super::*;
 
+    fn local(local_user: Option<u32>) -> Remote {
+        let address = "127.0.0.1:1".parse().unwrap();
+        Remote { address, chain: ClientChain::default(), local_user }
+    }
+
+    #[test]
+    fn a_token_folder_adds_users_and_only_configured_users_end_the_rights_of_root() {
+        let token_dir_users = vec![User::new("viewer", Role::Viewer, Some("secret"))];
+        let mut access = Access { token_dir_users, local_admins: vec![0], ..Access::default() };
+        let who = |access: &Access, id, token: Option<&str>| {
+            let header = token.map(|it| format!("Bearer {it}").parse().unwrap());
+            let headers = header.map(|it| (axum::http::header::AUTHORIZATION, it));
+            let user = access.authenticate(&headers.into_iter().collect(), &local(id));
+            user.map_or_else(|problem| problem.code.to_string(), |user| user.name)
+        };
+        assert_eq!(who(&access, Some(0), None), "local");
+        assert_eq!(who(&access, Some(0), Some("wrong")), "local");
+        assert_eq!(who(&access, Some(7), None), GUEST);
+        assert_eq!(who(&access, None, None), GUEST);
+        assert_eq!(who(&access, Some(7), Some("secret")), "viewer");
+        assert_eq!(who(&access, Some(7), Some("wrong")), "unauthenticated");
+        access.users.push(User::new("ops", Role::Admin, Some("other")));
+        assert_eq!(who(&access, Some(0), None), "unauthenticated");
+        assert_eq!(who(&access, Some(7), Some("secret")), "viewer");
+    }
+
     #[test]
     fn without_users_a_remote_caller_is_refused_whatever_host_it_names() {
         let mut headers = HeaderMap::new();
         headers.insert("host", "localhost:8080".parse().unwrap());
         let from = |address: &str| {
-            let remote =
-                Remote { address: address.parse().unwrap(), chain: ClientChain::default() };
-            Access::default().authenticate(&headers, &remote).is_ok()
+            let remote = Remote { address: address.parse().unwrap(), ..local(Some(0)) };
+            let access = Access { local_admins: vec![0], ..Access::default() };
+            access.authenticate(&headers, &remote).is_ok()
         };
         assert!(from("127.0.0.1:1") && from("[::1]:1"));
         assert!(!from("192.0.2.1:1"));

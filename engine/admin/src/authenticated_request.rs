@@ -19,10 +19,13 @@ const VALUES_MAX: usize = 1_024;
 const LARGE_VALUES_MAX: usize = 2 << 20;
 const LARGE_OBJECTS_MAX: usize = 1 << 18;
 
+/// Most bytes of one text in such a body. No name or other value comes near it.
+const LARGE_TEXT_BYTES_MAX: usize = 64 << 10;
+
 pub(crate) struct Call {
     /// Method and path.
     pub(crate) request: String,
-    /// `None` only at an open health probe.
+    /// `None` only at an open health probe, and for a guest at a public route.
     pub(crate) user: Option<User>,
     /// The caller's address, or the name of a local channel such as the control socket.
     pub(crate) source: String,
@@ -36,7 +39,7 @@ pub(crate) struct Call {
 
 impl Call {
     pub(crate) fn user(&self) -> &User {
-        self.user.as_ref().expect("only probes are served without a user")
+        self.user.as_ref().expect("only public routes are served without a user")
     }
 
     /// SHA-256 of method, path and this body.
@@ -68,6 +71,10 @@ impl Call {
     pub(crate) fn large_json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
         let text = gavel_text::decode(&self.body)
             .map_err(|why| Problem::malformed(format!("The body cannot be read: {why}.")))?;
+        if has_huge_text(text.as_bytes()) {
+            let detail = format!("The body has a text of more than {LARGE_TEXT_BYTES_MAX} bytes.");
+            return Err(Problem::new(413, "too_large", detail));
+        }
         let values = count_values(text.as_bytes());
         let objects = text.matches('{').count();
         if values <= VALUES_MAX || !text.trim_start().starts_with('{') {
@@ -107,6 +114,21 @@ fn wrong_json(error: &serde_json::Error, body: &str) -> Problem {
         return Problem::invalid(format!("In the JSON body, {error}."));
     }
     Problem::malformed(format!("The JSON body is wrong: {error}. See /openapi.json."))
+}
+
+/// True if a JSON text has a string of more than [`LARGE_TEXT_BYTES_MAX`]. Reads no further.
+fn has_huge_text(text: &[u8]) -> bool {
+    let mut opened_at = None;
+    let mut bytes = text.iter().enumerate();
+    while let Some((at, byte)) = bytes.next() {
+        match byte {
+            b'"' => opened_at = opened_at.xor(Some(at)),
+            _ if opened_at.is_some_and(|opened| at - opened > LARGE_TEXT_BYTES_MAX) => return true,
+            b'\\' => _ = bytes.next(),
+            _ => {}
+        }
+    }
+    false
 }
 
 /// An upper bound of the values in a JSON text.

@@ -16,6 +16,7 @@ mod authenticated_request;
 mod change_pipeline;
 mod control_socket_adapter;
 mod exact_json_numbers;
+mod firms_data;
 pub mod fix_logon_tickets;
 mod fix_routes;
 mod handler_state;

@@ -1,6 +1,7 @@
 //! Handlers that change nothing.
 
 use crate::authenticated_request::{Call, Reply, ok};
+use crate::firms_data;
 use crate::handler_state::Api;
 use crate::health_rules::{self, ProbeKind};
 use crate::node_trait::Tables;
@@ -33,7 +34,7 @@ envelopes! {
     Snapshots { snapshots: Vec<SnapshotFile> }
 }
 
-/// What a support request needs. It holds no orders and no secrets.
+/// What a support request needs. It holds no orders, no secrets, and no firm's fees or limits.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct SupportBundle {
     status: Status,
@@ -68,12 +69,34 @@ pub(crate) fn version(_: &Api, _: &Call) -> Result<Reply, Problem> {
     ok(&Version { version: gavel_text::version() })
 }
 
+pub(crate) fn status(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    let mut status = api.node.status();
+    if call.user.is_none() {
+        firms_data::status_for_guest(&mut status);
+    } else if call.user().is_viewer() {
+        firms_data::hide_in_sessions(&mut status.venue.busiest_sessions);
+    }
+    ok(&status)
+}
+
+pub(crate) fn audit(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    let mut audit = api.changes.audit.read(call.query("after")?);
+    if call.user().is_viewer() {
+        firms_data::hide_in_audit(&mut audit);
+    }
+    ok(&audit)
+}
+
 pub(crate) fn latency(api: &Api, _: &Call) -> Result<Reply, Problem> {
     ok(&Latency { stages: api.node.health().latency })
 }
 
 pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.sessions(consistency(call)?)?)
+    let mut answer = api.node.sessions(consistency(call)?)?;
+    if call.user().is_viewer() {
+        firms_data::hide_in_sessions(&mut answer.sessions);
+    }
+    ok(&answer)
 }
 
 pub(crate) fn book(api: &Api, call: &Call) -> Result<Reply, Problem> {
@@ -147,10 +170,13 @@ pub(crate) fn snapshots(api: &Api, _: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn support_bundle(api: &Api, _: &Call) -> Result<Reply, Problem> {
-    ok(&SupportBundle {
+    let mut bundle = SupportBundle {
         status: api.node.status(),
         configuration: api.node.configuration(),
         snapshots: api.node.snapshots(),
         audit: api.changes.audit.read(None),
-    })
+    };
+    firms_data::hide_in_sessions(&mut bundle.status.venue.busiest_sessions);
+    firms_data::hide_in_audit(&mut bundle.audit);
+    ok(&bundle)
 }

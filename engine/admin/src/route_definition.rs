@@ -54,6 +54,8 @@ pub(crate) struct Route {
     pub(crate) request: &'static str,
     pub(crate) summary: &'static str,
     pub(crate) role: Role,
+    /// A guest gets the read too: a caller on this host who has no rights and no token.
+    pub(crate) is_public: bool,
     pub(crate) handler: Handler,
     pub(crate) body: Option<SchemaOf>,
     pub(crate) needs_body: bool,
@@ -72,7 +74,7 @@ pub(crate) struct Route {
 }
 
 pub(crate) const fn probe(request: &'static str, summary: &'static str, kind: ProbeKind) -> Route {
-    Route::new::<Probe>(request, summary, Handler::Probe(kind))
+    Route::new::<Probe>(request, summary, Handler::Probe(kind)).public()
 }
 
 pub(crate) const fn read<T: JsonSchema>(
@@ -102,6 +104,7 @@ impl Route {
             request,
             summary,
             role: Viewer,
+            is_public: false,
             handler,
             body: None,
             needs_body: false,
@@ -117,6 +120,10 @@ impl Route {
 
     pub(crate) const fn role(self, role: Role) -> Self {
         Self { role, ..self }
+    }
+
+    pub(crate) const fn public(self) -> Self {
+        Self { is_public: true, ..self }
     }
 
     pub(crate) const fn media(self, media_type: &'static str) -> Self {

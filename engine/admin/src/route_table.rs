@@ -37,15 +37,20 @@ pub(crate) static ROUTES: &[Route] = &[
     probe("GET /readyz", "Whether the node is caught up and in service", ProbeKind::Ready),
     probe("GET /healthz", "Whether nothing critical is wrong", ProbeKind::Healthy),
     probe("GET /primary", "Whether this node serves clients", ProbeKind::Primary),
-    read::<String>("GET /", "The status page", read_handlers::page).media("text/html"),
+    read::<String>("GET /", "The status page", read_handlers::page).media("text/html").public(),
     read::<serde_json::Value>("GET /openapi.json", "The OpenAPI document", |_, _| {
         ok(&openapi::document(ROUTES))
-    }),
-    read::<read_handlers::Version>("GET /version", "Gavel's version", read_handlers::version),
-    read::<String>("GET /metrics", "Prometheus metrics", metrics::standard).media("text/plain"),
+    })
+    .public(),
+    read::<read_handlers::Version>("GET /version", "Gavel's version", read_handlers::version)
+        .public(),
+    read::<String>("GET /metrics", "Prometheus metrics", metrics::standard)
+        .media("text/plain")
+        .public(),
     read::<String>("GET /metrics/compat", "Ready-made rates and averages", metrics::compat)
-        .media("text/plain"),
-    read::<Status>("GET /admin/status", "The state of the node", |api, _| ok(&api.node.status())),
+        .media("text/plain")
+        .public(),
+    read::<Status>("GET /admin/status", "The state of the node", read_handlers::status).public(),
     read::<Replication>("GET /admin/replication_status", "Role, term and lag", |api, _| {
         ok(&api.node.health().replication)
     }),
@@ -68,12 +73,14 @@ pub(crate) static ROUTES: &[Route] = &[
     )
     .query(read_handlers::CONFIRM),
     read::<AllLimits>("GET /admin/limits", "All risk limits", read_handlers::all_limits)
+        .role(Clearing)
         .query(read_handlers::CONFIRM),
     read::<MemberLimits>(
         "GET /admin/limits/{member}",
         "Risk limits of an account or a session",
         read_handlers::limits,
     )
+    .role(Clearing)
     .query(read_handlers::CONFIRM),
     read::<String>("GET /admin/trades", "A page of trades", |api, call| {
         trade_query_handlers::export(api, call, Export::Trades)
@@ -112,6 +119,7 @@ pub(crate) static ROUTES: &[Route] = &[
         trade_query_handlers::market,
     )
     .query(trade_query_handlers::MARKET)
+    .public()
     .slow(),
     read::<Exposure>(
         "GET /admin/exposure",
@@ -250,9 +258,7 @@ pub(crate) static ROUTES: &[Route] = &[
     read::<Operation>("GET /admin/ops/{id}", "A long operation", |api, call| {
         ok(&api.changes.operation(&call.parameter)?)
     }),
-    read::<Audit>("GET /admin/audit", "The audit trail", |api, call| {
-        ok(&api.changes.audit.read(call.query("after")?))
-    }),
+    read::<Audit>("GET /admin/audit", "The audit trail", read_handlers::audit),
     read::<Configuration>("GET /admin/config", "The configuration in force", |api, _| {
         ok(&api.node.configuration())
     })
@@ -380,6 +386,8 @@ pub(crate) static ROUTES: &[Route] = &[
     .takes::<QuoteLimits>()
     .role(Risk),
     change("POST /admin/keys", "Add a client's key", venue_routes::add_key).needs::<Key>(),
+    change("PATCH /admin/keys/{key}", "Change a client's key", venue_routes::change_key)
+        .needs::<Key>(),
     change("DELETE /admin/keys/{key}", "Revoke a client's key", venue_routes::revoke_key),
     change("POST /admin/fix/sessions", "Add a FIX session", fix_routes::add)
         .needs::<FixSession>()

@@ -4,7 +4,7 @@
 //! connections cannot lock out an operator, because a new one evicts the least recently used.
 //! Limits: the constants below.
 
-use crate::access_control::{self, Access, Remote, User};
+use crate::access_control::{self, Access, GUEST, Remote, User};
 use crate::authenticated_request::{Call, Reply};
 use crate::change_pipeline::{Changes, Until};
 use crate::fix_routes::TABLE_ROUTE;
@@ -18,6 +18,7 @@ use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::{HeaderMap, Method};
 use axum::routing::{MethodFilter, on};
 use gavel_api::client::{PROOF_HEADER, REHEARSAL_HEADER, TERM_HEADER};
+use gavel_api::local_caller::{self, LOOKUPS_MAX};
 use gavel_api::model::{Change, TRANSFERS_ROUTE};
 use gavel_api::tls::{ClientChain, Stream};
 use gavel_api::{Problem, lock};
@@ -65,7 +66,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(3 * READERS_MAX + 3 + 3 * STOPS_MAX)
+        .max_blocking_threads(3 * READERS_MAX + 3 + 3 * STOPS_MAX + LOOKUPS_MAX)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     listener.set_nonblocking(true)?;
@@ -112,6 +113,14 @@ async fn connect(
     router: Router,
 ) -> io::Result<()> {
     stream.set_nodelay(true)?;
+    // No reload removes the last user, so a connection that skips the lookup never needs it.
+    let local_user = if api.node.access().users.is_empty() {
+        // A connection that sends nothing costs no lookup.
+        timeout(READ_TIMEOUT, stream.readable()).await??;
+        local_caller::user_of(&stream).await
+    } else {
+        None
+    };
     let (stream, chain): (Box<dyn Stream>, _) = match &api.node.access().tls {
         None => (Box::new(stream), ClientChain::default()),
         Some(server) => {
@@ -122,7 +131,8 @@ async fn connect(
             (Box::new(stream), chain)
         }
     };
-    let connection = Arc::new(Connection { remote: Remote { address, chain }, last_used });
+    let remote = Remote { address, chain, local_user };
+    let connection = Arc::new(Connection { remote, last_used });
     let router = TowerToHyperService::new(router);
     let service = service_fn(move |mut request: Request<hyper::body::Incoming>| {
         request.extensions_mut().insert(Arc::clone(&connection));
@@ -217,7 +227,9 @@ fn answer(api: &Api, route: &Route, call: &Call) -> Result<Reply, Problem> {
     let reply = match route.handler {
         Handler::Probe(kind) => read_handlers::probe(api, call, kind),
         Handler::Read(read) => {
-            call.user().require(route.role)?;
+            if !route.is_public {
+                call.user().require(route.role)?;
+            }
             read(api, call).unwrap_or_else(Reply::from)
         }
         Handler::Change(parse) => api.change(call, route.role, parse, Until::InForce),
@@ -232,7 +244,7 @@ fn answer(api: &Api, route: &Route, call: &Call) -> Result<Reply, Problem> {
     })
 }
 
-/// Authenticates the caller; `None` for an unauthenticated caller of an open health probe.
+/// Authenticates the caller; `None` at an open health probe, and for a guest at a public route.
 fn identify(
     access: &Access,
     route: &Route,
@@ -241,6 +253,7 @@ fn identify(
 ) -> Result<Option<User>, Problem> {
     match access.authenticate(headers, &connection.remote) {
         Err(_) if access.open_probes && matches!(route.handler, Handler::Probe(_)) => Ok(None),
+        Err(problem) if route.is_public && problem.code == GUEST => Ok(None),
         other => other.map(Some),
     }
 }
@@ -262,20 +275,26 @@ async fn read(
     let parameters = RawPathParams::from_request_parts(&mut head, &()).await;
     let parameters = parameters.map_err(|_| Problem::not_found("The path is not UTF-8."))?;
     let is_small = body.size_hint().upper().is_some_and(|bytes| bytes <= BODY_BYTES_MAX as u64);
-    let (limit, large) = match (&user, route.large_body_bytes.filter(|_| !is_small)) {
-        (None, _) => (0, None),
-        (Some(_), None) => (BODY_BYTES_MAX, None),
-        (Some(user), Some(bytes)) => {
-            user.require(route.role)?;
-            (bytes, Arc::clone(&api.large_body).acquire_owned().await.ok())
-        }
+    let limit = match (&user, route.large_body_bytes.filter(|_| !is_small)) {
+        (None, _) => 0,
+        (Some(_), None) => BODY_BYTES_MAX,
+        (Some(user), Some(bytes)) => user.require(route.role).map(|()| bytes)?,
+    };
+    let too_large =
+        || Problem::new(413, "too_large", format!("The body is cut off or exceeds {limit} bytes."));
+    // A body that is just too large is still read: closing on unread bytes resets the connection,
+    // and the caller could lose the answer.
+    if body.size_hint().lower() > 2 * limit as u64 {
+        return Err(too_large());
+    }
+    let large = match limit > BODY_BYTES_MAX {
+        true => Arc::clone(&api.large_body).acquire_owned().await.ok(),
+        false => None,
     };
     let body = timeout(READ_TIMEOUT, axum::body::to_bytes(body, limit))
         .await
         .map_err(|_| Problem::new(408, "timeout", "The body did not arrive in time."))?
-        .map_err(|_| {
-            Problem::new(413, "too_large", format!("The body is cut off or exceeds {limit} bytes."))
-        })?;
+        .map_err(|_| too_large())?;
     let query = form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes());
     let call = Call {
         request: format!("{} {}", head.method, head.uri.path()),

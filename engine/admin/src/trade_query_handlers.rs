@@ -159,7 +159,11 @@ fn query_string(query: &TradeQuery) -> String {
 }
 
 pub(crate) fn market(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.market(&list_query(call, MARKET)?)?)
+    let mut market = api.node.market(&list_query(call, MARKET)?)?;
+    if call.user.is_none() {
+        crate::firms_data::market_for_guest(&mut market);
+    }
+    ok(&market)
 }
 
 pub(crate) fn exposure(api: &Api, call: &Call) -> Result<Reply, Problem> {

@@ -2,6 +2,7 @@
 
 use crate::access_control::Role;
 use crate::authenticated_request::{Call, Reply, ok};
+use crate::firms_data;
 use crate::handler_state::Api;
 use crate::read_handlers::consistency;
 use gavel_api::Problem;
@@ -14,6 +15,10 @@ pub(crate) fn show(api: &Api, call: &Call) -> Result<Reply, Problem> {
     if call.user().require(Role::Gateway).is_err() {
         file.fix_session.iter_mut().for_each(|session| session.password_hash = None);
     }
+    if call.user().is_viewer() {
+        file.firm.iter_mut().for_each(firms_data::hide_in_firm);
+        firms_data::hide_in_accounts(&mut file.account);
+    }
     ok(&file)
 }
 
@@ -22,7 +27,11 @@ pub(crate) fn calendars(api: &Api, call: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn firms(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.firms(consistency(call)?)?)
+    let mut answer = api.node.firms(consistency(call)?)?;
+    if call.user().is_viewer() {
+        answer.firms.iter_mut().for_each(|it| firms_data::hide_in_firm(&mut it.firm));
+    }
+    ok(&answer)
 }
 
 pub(crate) fn keys(api: &Api, call: &Call) -> Result<Reply, Problem> {
@@ -30,7 +39,11 @@ pub(crate) fn keys(api: &Api, call: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn audit(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.venue_audit(call.query("after")?, consistency(call)?)?)
+    let mut audit = api.node.venue_audit(call.query("after")?, consistency(call)?)?;
+    if call.user().is_viewer() {
+        firms_data::hide_in_venue_audit(&mut audit);
+    }
+    ok(&audit)
 }
 
 pub(crate) fn apply(call: &Call) -> Parsed {
@@ -115,6 +128,10 @@ pub(crate) fn open(call: &Call) -> Parsed {
 
 pub(crate) fn add_key(call: &Call) -> Parsed {
     change(VenueChange::Add(VenueFile { key: vec![call.json()?], ..VenueFile::default() }))
+}
+
+pub(crate) fn change_key(call: &Call) -> Parsed {
+    change(VenueChange::Key(call.parameter.clone(), call.json()?))
 }
 
 pub(crate) fn revoke_key(call: &Call) -> Parsed {

@@ -57,6 +57,8 @@ pub type Error = Box<dyn std::error::Error + Send + Sync>;
 pub struct Credentials {
     /// A user's token.
     pub token: Option<String>,
+    /// Stands in for a missing `token`, but only towards a loopback address.
+    pub loopback_token: Option<String>,
     /// The authority that issued the node's certificate.
     pub ca_pem: Option<String>,
     /// A client certificate.
@@ -248,12 +250,14 @@ impl Client {
         if tls.is_none() && credentials.token.is_some() && !crate::is_loopback(&host) {
             return Err("a token is sent to another host only over https".into());
         }
+        let loopback_token = credentials.loopback_token.as_ref();
+        let loopback_token = loopback_token.filter(|_| crate::is_loopback(&host));
         Ok(Self {
             timeout: Duration::from_secs(60),
             url: url.trim().into(),
             host,
             port: uri.port_u16().unwrap_or(if uri.scheme().is_some() { port } else { 8080 }),
-            token: credentials.token.clone(),
+            token: credentials.token.as_ref().or(loopback_token).cloned(),
             tls,
             kept: None,
             seen: None,

@@ -13,11 +13,13 @@ mod document_macro;
 pub mod client;
 pub mod failover_client;
 pub mod histogram;
+pub mod local_caller;
 mod lock_time_and_hash_functions;
 pub mod model;
 mod problem_details;
 mod prometheus;
 mod refusal_log_limit;
+mod shell_word;
 pub mod tls;
 pub mod venue_setting_macros;
 
@@ -25,6 +27,7 @@ pub use lock_time_and_hash_functions::{is_loopback, lock, sha256_hex, to_json, u
 pub use problem_details::Problem;
 pub use prometheus::Text;
 pub use refusal_log_limit::Refusals;
+pub use shell_word::shell_word;
 
 /// The media type of documents.
 pub const JSON: &str = "application/json";

@@ -18,10 +18,11 @@ use std::time::{Duration, SystemTime};
 pub(crate) const NOT_JOINED: &str = "not_joined";
 pub(crate) const REMOVED: &str = "removed";
 pub(crate) const STORE_FULL: &str = "store_full";
+const OPEN: &str = "port_open";
 const UNPROTECTED: &str = "port_unprotected";
 const EXPIRING: &str = "certificate_expiring";
 const FORWARDING_FAILS: &str = "forwarding_fails";
-const OWN: [&str; 5] = [NOT_JOINED, STORE_FULL, UNPROTECTED, EXPIRING, FORWARDING_FAILS];
+const OWN: [&str; 6] = [NOT_JOINED, STORE_FULL, OPEN, UNPROTECTED, EXPIRING, FORWARDING_FAILS];
 /// Marker file in the data directory. It exists from a start with an empty store until the node has
 /// caught up once.
 const JOINING_FILE: &str = "joining";
@@ -91,7 +92,7 @@ fn own(hub: &Hub) -> Vec<HealthIssue> {
         let summary = format!("The port {} is open beyond loopback without {lacks}.", hub.address);
         let action = "Set up TLS and authentication in [directory_server]: see \
                       docs/operating/directory.md.";
-        add(Warning, UNPROTECTED, summary, action);
+        add(Warning, if access.requires_user { UNPROTECTED } else { OPEN }, summary, action);
     }
     let now = gavel_api::unix_seconds(SystemTime::now());
     if let Some(expiry) = access.files.tls.as_ref().and_then(|tls| tls.expiry_time)

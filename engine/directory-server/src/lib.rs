@@ -95,7 +95,8 @@ impl directory_node::Service for Server<'_> {
 
 /// Runs a node with gaveld's command line; returns when it has stopped.
 pub fn run(args: impl IntoIterator<Item = OsString>, flags: QuotaFlags) -> ExitCode {
-    gavel_node::cli::run_with(args.into_iter().collect(), &|start| serve(start, flags))
+    let check = directory_server_credentials::check_exposure;
+    gavel_node::cli::run_with(args.into_iter().collect(), check, &|start| serve(start, flags))
 }
 
 fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
@@ -120,8 +121,9 @@ fn serve(start: &Start, flags: QuotaFlags) -> Result<(), Failure> {
         origin: RandomState::new().hash_one(0) >> 1,
         quota: Quota::DEFAULT,
     };
-    let files =
-        directory_server_credentials::read(start).map_err(|error| usage(&error.to_string()))?;
+    let files = directory_server_credentials::check_exposure(start)
+        .and_then(|()| directory_server_credentials::read(start))
+        .map_err(|error| usage(&error.to_string()))?;
     let address = start.settings.listen;
     let data = &start.settings.data_dir;
     let service: directory_node::StartService<'_> = Box::new(|mut hosted| {

@@ -1,7 +1,8 @@
 //! Decides which calls to the directory a user's role permits.
 //!
 //! Invariants: a call without a rule here needs the role admin; a key range must lie within one of
-//! the role's prefixes; a transaction needs the rights for both its success and failure branches.
+//! the role's prefixes; a transaction needs the rights for both its success and failure branches;
+//! a lease with keys belongs to the roles that may write one of them.
 
 use gavel_config::DirectoryRole;
 use gavel_directory::Bytes;
@@ -17,6 +18,9 @@ pub(crate) struct Role {
     writes: Vec<Bytes>,
     pub(crate) is_admin: bool,
 }
+
+/// Lists the keys of a lease.
+type KeysOf<'a> = &'a dyn Fn(i64) -> Vec<Bytes>;
 
 fn holds(prefixes: &[Bytes], span: Span<'_>) -> bool {
     prefixes.iter().any(|prefix| {
@@ -59,11 +63,12 @@ impl Role {
         holds(&self.reads, one(&[]))
     }
 
-    /// True if the role permits the call. `keys_of` lists the keys of a lease.
-    pub(crate) fn allows(&self, call: &Call, keys_of: impl FnOnce(i64) -> Vec<Bytes>) -> bool {
+    /// True if the role permits the call.
+    pub(crate) fn allows(&self, call: &Call, keys_of: KeysOf<'_>) -> bool {
         let reads = |key: &[u8]| holds(&self.reads, one(key));
         let writes = |key: &[u8]| holds(&self.writes, one(key));
         let candidates = |name: &[u8]| [name, b"/"].concat();
+        let uses = |lease| self.uses_lease(lease, keys_of);
         match call {
             _ if self.is_admin => true,
             // Any role may count the key `health`, because clients probe a node that way.
@@ -76,12 +81,13 @@ impl Role {
             Call::Get(batch) => batch.keys.iter().all(|key| reads(key)),
             Call::Hold(hold) | Call::Release(hold) => reads(&hold.key),
             Call::Watch(WatchRequest::Create(watch)) => holds(&self.reads, watch.span()),
-            Call::Put(put) => writes(&put.key),
+            Call::Put(put) => writes(&put.key) && uses(put.lease),
             Call::Delete(delete) => holds(&self.writes, delete.span()),
-            Call::Txn(txn) => self.allows_txn(txn),
+            Call::Txn(txn) => self.allows_txn(txn, keys_of),
             Call::Compact(_) => writes(&[]),
             Call::Hash(_) | Call::HashKv(_) | Call::Leases(_) => self.reads_all(),
-            Call::Grant(_) | Call::KeepAlive(_) => !self.writes.is_empty(),
+            Call::Grant(_) => !self.writes.is_empty(),
+            Call::KeepAlive(lease) => !self.writes.is_empty() && uses(lease.id),
             Call::Revoke(lease) => {
                 writes(&[])
                     || !self.writes.is_empty() && keys_of(lease.id).iter().all(|key| writes(key))
@@ -89,23 +95,35 @@ impl Role {
             Call::TimeToLive(lease) => {
                 !lease.keys || keys_of(lease.id).iter().all(|key| reads(key))
             }
-            Call::Lock(it) | Call::Campaign(it) => writes(&candidates(&it.name)),
+            Call::Lock(it) | Call::Campaign(it) => writes(&candidates(&it.name)) && uses(it.lease),
             Call::Leader(it) | Call::Observe(it) => reads(&candidates(&it.name)),
             Call::Unlock(it) => writes(&it.key),
-            Call::Proclaim(it) | Call::Resign(it) => writes(&it.leader.key),
+            Call::Proclaim(it) => writes(&it.leader.key) && uses(it.leader.lease),
+            Call::Resign(it) => writes(&it.leader.key),
             Call::Alarm(alarm) => alarm.action == AlarmAction::GET,
-            Call::Watch(_) | Call::Status(_) | Call::AuthStatus(_) => true,
+            Call::Watch(_) | Call::Status(_) | Call::AuthStatus(_) | Call::Members(_) => true,
             _ => false,
         }
     }
 
-    fn allows_txn(&self, txn: &TxnRequest) -> bool {
+    /// True if the role may renew the lease, and attach a key to it.
+    fn uses_lease(&self, lease: i64, keys_of: KeysOf<'_>) -> bool {
+        if lease == 0 || holds(&self.writes, one(&[])) {
+            return true;
+        }
+        let keys = keys_of(lease);
+        keys.is_empty() || keys.iter().any(|key| holds(&self.writes, one(key)))
+    }
+
+    fn allows_txn(&self, txn: &TxnRequest, keys_of: KeysOf<'_>) -> bool {
         txn.compare.iter().all(|compare| holds(&self.reads, compare.span()))
             && txn.success.iter().chain(&txn.failure).all(|op| match op {
                 Op::Range(range) => holds(&self.reads, range.span()),
-                Op::Put(put) => holds(&self.writes, one(&put.key)),
+                Op::Put(put) => {
+                    holds(&self.writes, one(&put.key)) && self.uses_lease(put.lease, keys_of)
+                }
                 Op::Delete(delete) => holds(&self.writes, delete.span()),
-                Op::Txn(txn) => self.allows_txn(txn),
+                Op::Txn(txn) => self.allows_txn(txn, keys_of),
                 Op::Unset => true,
             })
     }
@@ -114,7 +132,9 @@ impl Role {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gavel_directory::etcd::{Compare, LeaseId, PutRequest, RangeRequest, WatchCreate};
+    use gavel_directory::etcd::{
+        Candidacy, Compare, LeaseId, PutRequest, RangeRequest, WatchCreate,
+    };
 
     #[test]
     fn the_manual_gives_each_role_the_rights_that_it_has() {
@@ -128,7 +148,7 @@ mod tests {
         let page = include_str!("../../../docs/concepts/security.md");
         for name in ["viewer", "reader", "writer", "admin"] {
             let role = Role::named(name, &[]);
-            let allowed = calls.iter().filter(|(_, call)| role.allows(call, |_| Vec::new()));
+            let allowed = calls.iter().filter(|(_, call)| role.allows(call, &|_| Vec::new()));
             let allowed: Vec<_> = allowed.map(|(words, _)| *words).collect();
             let may = if role.is_admin { "make every call".into() } else { allowed.join("; ") };
             let row = format!("| `{name}` | {may} |");
@@ -137,11 +157,32 @@ mod tests {
     }
 
     #[test]
+    fn a_role_neither_renews_the_lease_of_another_nor_attaches_a_key_to_it() {
+        let write = vec!["own/".into()];
+        let role = Role::named("app", &[DirectoryRole { name: "app".into(), read: vec![], write }]);
+        for (keys, is_allowed) in [(vec![], true), (vec!["own/b"], true), (vec!["other/b"], false)]
+        {
+            let put = PutRequest { lease: 7, ..PutRequest::new("own/a", "v") };
+            let candidacy = Candidacy { name: Bytes::new("own/l"), lease: 7, ..Default::default() };
+            for call in [
+                Call::KeepAlive(LeaseId { id: 7, keys: false }),
+                Call::Put(put.clone()),
+                Call::Txn(TxnRequest::when(Compare::created_at("own/a", 0), [Op::Put(put)])),
+                Call::Lock(candidacy.clone()),
+                Call::Campaign(candidacy),
+            ] {
+                let keys_of = |_| keys.iter().map(Bytes::new).collect();
+                assert_eq!(role.allows(&call, &keys_of), is_allowed, "{call:?}");
+            }
+        }
+    }
+
+    #[test]
     fn a_right_to_a_prefix_reaches_no_key_beyond_it() {
         let read = vec!["map/".into()];
         let write = vec!["own/".into()];
         let role = Role::named("app", &[DirectoryRole { name: "app".into(), read, write }]);
-        let allows = |call| role.allows(&call, |_| vec![Bytes::new("map/a")]);
+        let allows = |call| role.allows(&call, &|_| vec![Bytes::new("map/a")]);
         let watch = |key, end: &[u8]| {
             let watch = WatchCreate { range_end: Bytes::new(end), ..WatchCreate::key(key) };
             Call::Watch(WatchRequest::Create(watch))

@@ -218,11 +218,11 @@ impl Port {
         let keys_of = |lease| self.hub.service.borrow_mut().keys_of_lease(lease);
         match (call, &caller.role) {
             (_, Err(Error::TlsRequired)) => Err(Error::TlsRequired),
-            (Call::LogIn(_) | Call::Members(_), _) => Ok(()),
+            (Call::LogIn(_), _) => Ok(()),
             (Call::Health(_) | Call::WatchHealth(_), _) => Ok(()),
             (_, Err(error)) => Err(*error),
-            (_, Ok(role)) if !role.allows(call, keys_of) => Err(Error::PermissionDenied),
-            (Call::Status(_) | Call::Alarm(_), _) => Ok(()),
+            (_, Ok(role)) if !role.allows(call, &keys_of) => Err(Error::PermissionDenied),
+            (Call::Status(_) | Call::Alarm(_) | Call::Members(_), _) => Ok(()),
             _ if self.hub.is_removed.get() => Err(Error::Removed),
             _ => Ok(()),
         }

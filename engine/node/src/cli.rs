@@ -21,6 +21,9 @@ use std::process::ExitCode;
 /// A life cycle: starts a node, and returns when it has stopped.
 type LifeCycle<'a> = &'a dyn Fn(&Start) -> Result<(), Failure>;
 
+/// What one kind of node demands of its configuration, for `--check`.
+type Check = fn(&Start) -> Result<(), ConfigError>;
+
 /// The command line, for manual pages and completions.
 #[must_use]
 pub fn command() -> clap::Command {
@@ -29,11 +32,11 @@ pub fn command() -> clap::Command {
 
 /// Runs a node as the command line says; returns when it has stopped.
 pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    run_with(args.into_iter().collect(), &matching_node::serve)
+    run_with(args.into_iter().collect(), |_| Ok(()), &matching_node::serve)
 }
 
-/// As [`run`], with another life cycle than the matching engine's.
-pub fn run_with(args: Vec<OsString>, life: LifeCycle<'_>) -> ExitCode {
+/// As [`run`], with another check and life cycle than the matching engine's.
+pub fn run_with(args: Vec<OsString>, check: Check, life: LifeCycle<'_>) -> ExitCode {
     let args = match Args::try_parse_from(args) {
         Ok(args) => args,
         Err(error) => {
@@ -57,7 +60,7 @@ pub fn run_with(args: Vec<OsString>, life: LifeCycle<'_>) -> ExitCode {
             event!(ConfigSuspect, "the files are checked as root, not as the unit's user: {why}");
         }
         match prepare(args, Vec::new())
-            .and_then(|it| directory_server_credentials::check(&it).map(|()| it))
+            .and_then(|it| check(&it).and(directory_server_credentials::check(&it)).map(|()| it))
         {
             Ok(start) if prints_topology => print(&start.topology.to_string()),
             Ok(start) => {

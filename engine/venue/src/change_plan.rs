@@ -17,6 +17,7 @@ mod fix_sessions;
 mod imbalance_publication;
 mod instrument_definitions;
 mod instruments;
+mod loosening;
 mod node_config_import;
 mod open_after_recovery;
 mod phases;
@@ -38,7 +39,7 @@ pub use schedule_renewal::{renewal, tzdata_difference};
 
 use crate::reference_data_copy::{ClientKey, VenueState};
 use gavel_api::Problem;
-use gavel_api::model::{Instrument, VenueChange, VenueFile, VenueSettings};
+use gavel_api::model::{Instrument, Key, VenueChange, VenueFile, VenueSettings};
 use gavel_config::InvalidField;
 use gavel_session::reference_data::Draft;
 use gavel_types::{CalendarId, Feature, KeyRole, Nanos, RulesVersion, SymbolId, TradingPhase};
@@ -82,6 +83,10 @@ pub struct Plan {
     pub grants_admin: bool,
     /// The ids of the FIX sessions whose password or certificate the change withdraws.
     pub withdrawn_fix: Vec<u64>,
+    /// Each credential that the change replaces, right that it widens and limit that it loosens.
+    pub loosened: Vec<String>,
+    /// The names of the FIX sessions that the change adds.
+    pub added_fix: Vec<String>,
     /// How many existing instruments, calendars, firms, keys and FIX sessions the request omits.
     pub left_out: usize,
     /// Why nothing changes, where that is not simply because the venue is as requested.
@@ -184,6 +189,17 @@ fn planned<'a>(
             single = VenueFile { instrument, ..VenueFile::default() };
             (&single, Expects::Existing)
         }
+        VenueChange::Key(word, key) => {
+            let id = client_keys::find(venue, word)?;
+            if key.id.is_some_and(|other| other != id) {
+                return Err(Problem::invalid("The id of a key cannot change."));
+            }
+            single = VenueFile {
+                key: vec![Key { id: Some(id), ..key.clone() }],
+                ..VenueFile::default()
+            };
+            (&single, Expects::Existing)
+        }
         VenueChange::FixNumbers(name, numbers) => {
             planner.set_fix_numbers(name, *numbers)?;
             return Ok(planner);
@@ -233,6 +249,7 @@ fn planned<'a>(
     planner.bust_hours(&settings)?;
     planner.check_quotas()?;
     planner.note_rights();
+    planner.note_loosened();
     planner.tell_of_repeated_references();
     Ok(planner)
 }
@@ -373,8 +390,8 @@ impl<'a> Planner<'a> {
              resting orders stay."
                 .into()
         } else {
-            "Authentication is off: every client may trade and administer the venue. Clients with \
-             a key are disconnected, and must return without one."
+            "Authentication is off: every client on a node's host may trade and administer the \
+             venue, and with orders.open every other. Clients are disconnected."
                 .into()
         });
     }

@@ -12,8 +12,8 @@ use gavel_api::model::{
 use gavel_book::SymbolSettings;
 use gavel_config::stp_name;
 use gavel_types::{
-    Decimal, FirmId, Imbalances, Nanos, Price, QuotaEntry, RiskLimits, Sharing, SplitEntry,
-    StpInstruction,
+    Decimal, Feature, FirmId, Imbalances, Nanos, Price, QuotaEntry, RiskLimits, Sharing,
+    SplitEntry, StpInstruction,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ const NEXT_TRANSITIONS_MAX: usize = 10;
 pub(crate) fn imbalances(extent: Imbalances) -> &'static str {
     match extent {
         Imbalances::Full => "full",
-        Imbalances::Displayed => "displayed",
+        Imbalances::Usual | Imbalances::Displayed => "displayed",
         Imbalances::Off => "off",
     }
 }
@@ -42,8 +42,9 @@ pub fn show(venue: &VenueState) -> VenueFile {
             .settings
             .is_some_and(|it| it.sharing == Sharing::Off)
             .then_some(false),
-        imbalances: (extent != Imbalances::Full).then(|| imbalances(extent).into()),
+        imbalances: (extent != Imbalances::Usual).then(|| imbalances(extent).into()),
         bust_hours: venue.settings.map(|it| u32::from(it.bust_hours)).filter(|it| *it != 0),
+        loosen: None,
     };
     let of_symbol = |(settings, _): &(SymbolSettings, u32)| {
         let entry = venue.entry(settings.definition.symbol);
@@ -128,8 +129,14 @@ pub fn firms(venue: &VenueState) -> Firms {
 
 #[must_use]
 pub fn keys(venue: &VenueState) -> Keys {
-    let keys = venue.keys.values().map(|own| key(own, venue.firm_name(own.firm)));
-    Keys { requires_keys: venue.requires_keys(), keys: keys.collect() }
+    let keys = venue.keys.values().map(|own| whole_key(venue, own));
+    Keys { requires_keys: venue.requires_keys(), keys: keys.collect(), fingerprint: None }
+}
+
+/// A key with what only the reference data says of it, and no key file.
+pub(crate) fn whole_key(venue: &VenueState, own: &ClientKey) -> Key {
+    let plaintext = venue.rules.has(Feature::Tls) && !own.needs_tls && !own.is_revoked;
+    Key { plaintext: plaintext.then_some(true), ..key(own, venue.firm_name(own.firm)) }
 }
 
 /// A symbol's definition, product and bands.
@@ -235,6 +242,7 @@ pub(crate) fn key(
         }),
         public_key: Some(gavel_text::hex(&key.public_key)),
         sessions: unless_empty(key.sessions.iter().map(ToString::to_string).collect()),
+        plaintext: None,
         revoked: is_revoked.then_some(true),
     }
 }

@@ -484,6 +484,7 @@ fn only_an_admin_opens_a_drop_copy_of_the_whole_venue_and_a_new_credential_withd
 mod calendars;
 mod dry_run_property;
 mod ledger;
+mod loosening;
 mod phases;
 mod products;
 mod quotas;

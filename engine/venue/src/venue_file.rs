@@ -79,8 +79,9 @@ pub(crate) fn parse_with(name: &str, text: String, options: &TableOptions) -> Re
         (document, Vec::new(), Vec::new())
     };
     let read = Read { document, left_out, name: name.into(), text, rows };
-    let VenueFile { instrument, calendar, firm, tick_table, .. } = &read.document;
+    let VenueFile { venue, instrument, calendar, firm, tick_table, .. } = &read.document;
     for (section, key, nth) in [
+        ("venue", "loosen", venue.iter().position(|it| it.loosen.is_some())),
         (
             "instrument",
             "cancel_orders",

@@ -27,6 +27,7 @@ mod limits;
 mod lookups;
 mod manual;
 mod postmortem;
+mod private_file;
 #[cfg(test)]
 mod reference;
 mod snapshot;

@@ -75,6 +75,7 @@ pub fn read_credentials(files: [&Option<PathBuf>; 4]) -> Result<Credentials> {
         files.map(|path| path.as_deref().map(gavel_text::read).transpose());
     Ok(Credentials {
         token: token?.map(|token| token.trim().into()),
+        loopback_token: None,
         ca_pem: ca_pem?,
         identity: chain?.zip(key?).map(|(chain_pem, key_pem)| Identity { chain_pem, key_pem }),
     })

@@ -11,6 +11,7 @@ use anyhow::{Context, Result, anyhow};
 use demo::DemoMarket;
 use gavel_api::client::Response;
 use gavel_api::model::Symbol;
+use gavel_api::shell_word;
 use gavel_contract::{BadCopyRule, CopyRule};
 use gavel_io::atomic_file::{Care, replace};
 use gavel_lab::cluster::{ClusterSetup, NODES, PrivateCluster};
@@ -172,14 +173,6 @@ fn instruments(cluster: &PrivateCluster) -> Result<Vec<Symbol>> {
         }
         Ok(serde_json::from_value(ask("GET /admin/symbols")?.json()?["symbols"].take())?)
     })
-}
-
-/// A text as one word of a shell's command, in quotes if it needs them.
-fn shell_word(text: &str) -> String {
-    if text.chars().all(|it| it.is_alphanumeric() || "/._-".contains(it)) {
-        return text.into();
-    }
-    format!("'{}'", gavel_text::printable(text).replace('\'', r"'\''"))
 }
 
 fn publish(path: &Path, cluster: &PrivateCluster, gateways: &PrivateGateways) -> Result<()> {

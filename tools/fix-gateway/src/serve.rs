@@ -52,6 +52,9 @@ pub struct ServeArgs {
     /// The nodes' admin URLs or data directories, that of this host first.
     #[arg(long, value_name = "URL,...", value_delimiter = ',')]
     pub admin: Option<Vec<String>>,
+    /// A token for nodes on loopback, if admin_token_file is not set and this file exists.
+    #[arg(long, value_name = "FILE")]
+    pub default_token_file: Option<PathBuf>,
     /// Also take sessions that the reference data lacks, without a password; on loopback only.
     #[arg(long)]
     pub open: bool,

@@ -9,11 +9,11 @@ use crate::market::Addresses;
 use crate::members::Resolved;
 use crate::passwords::Passwords;
 use crate::scratch::ScratchFile;
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::client::{Client, Credentials};
 use gavel_api::tls::{Identity, ServerTls, TlsFile};
 use gavel_client::Key;
-use gavel_config::{ConfigError, expand, from_toml};
+use gavel_config::{ConfigError, Exposure, Guards, Port, expand, from_toml};
 use gavel_fix::Scratch;
 use gavel_io::ed25519_auth::is_exposed;
 use rustix::fs::{Access, access};
@@ -33,8 +33,10 @@ const CONNECTIONS_MOST: usize = 16_384;
 pub(crate) struct Keys {
     listen: String,
     metrics: String,
+    pub(crate) open_metrics: bool,
     nodes: Vec<String>,
     key: String,
+    pub(crate) plaintext_to_nodes: bool,
     pub(crate) admin: Vec<String>,
     admin_token_file: String,
     admin_ca: String,
@@ -68,8 +70,10 @@ impl Default for Keys {
         Self {
             listen: "127.0.0.1:9880".into(),
             metrics: "127.0.0.1:9881".into(),
+            open_metrics: false,
             nodes: vec!["127.0.0.1:9010".into()],
             key: String::new(),
+            plaintext_to_nodes: false,
             admin: vec!["http://127.0.0.1:8080".into()],
             admin_token_file: String::new(),
             admin_ca: String::new(),
@@ -114,6 +118,7 @@ pub(crate) struct Settings {
     pub(crate) keys: Keys,
     file: String,
     text: String,
+    default_token_file: Option<PathBuf>,
 }
 
 /// The result of [`Settings::load`]: the resolved addresses, and the contents of the named files.
@@ -141,12 +146,13 @@ impl Settings {
         args.nodes.iter().for_each(|it| keys.nodes.clone_from(it));
         args.admin.iter().for_each(|it| keys.admin.clone_from(it));
         keys.open |= args.open;
+        settings.default_token_file.clone_from(&args.default_token_file);
         Ok(settings)
     }
 
     fn parse(file: &str, text: String) -> Result<Self> {
         let keys = toml::from_str(&text).map_err(|error| from_toml(file, &text, &error, MANUAL))?;
-        Ok(Self { keys, file: file.into(), text })
+        Ok(Self { keys, file: file.into(), text, default_token_file: None })
     }
 
     /// Checks the keys, resolves the addresses and reads the files.
@@ -154,20 +160,23 @@ impl Settings {
         let keys = &self.keys;
         let listen = self.address("listen", &keys.listen)?;
         let tls = self.tls()?;
-        let is_local = listen.ip().to_canonical().is_loopback();
-        if keys.open && !is_local {
-            let fix = "Listen on 127.0.0.1, or add the sessions with `gavel fix add`";
-            return Err(self.refuse("open", "would let a whole network trade", fix));
+        let guards = Guards {
+            has_credentials: !keys.open,
+            has_tls: tls.is_some(),
+            is_open: false,
+            allows_plaintext: keys.allow_plaintext,
+        };
+        if let Exposure::Refused { fix, .. } = Port::Fix.exposure(listen, guards) {
+            return Err(match keys.open {
+                true => self.refuse("open", "would let a whole network trade", fix),
+                false => self.refuse("listen", "is beyond loopback, and TLS is off", fix),
+            });
         }
         if keys.open_echo && !keys.open {
             return Err(self.refuse("open_echo", "has no effect", "Set open = true too"));
         }
         if keys.metrics == keys.listen && listen.port() != 0 {
             return Err(self.refuse("metrics", "is the port of listen", "Choose another"));
-        }
-        if !is_local && tls.is_none() && !keys.allow_plaintext {
-            let fix = "Set tls_cert and tls_key, or allow_plaintext = true on a private line";
-            return Err(self.refuse("listen", "is beyond loopback, and TLS is off", fix));
         }
         if !(1..=CONNECTIONS_MOST).contains(&keys.connections_max) {
             let fix = format!("Choose 1 to {CONNECTIONS_MOST}");
@@ -258,7 +267,8 @@ impl Settings {
         self.secret("admin_token_file", admin_token_file)?;
         let token = self.text_of("admin_token_file", admin_token_file)?.map(|it| it.trim().into());
         let ca_pem = self.text_of("admin_ca", admin_ca)?;
-        let credentials = Credentials { token, ca_pem, identity: None };
+        let loopback_token = if token.is_none() { self.default_token()? } else { None };
+        let credentials = Credentials { token, loopback_token, ca_pem, identity: None };
         let fix = "Name each node's admin API, such as https://10.0.0.1:8080";
         if admin.is_empty() {
             return Err(self.refuse("admin", "is empty", fix));
@@ -268,6 +278,20 @@ impl Settings {
             Client::new(url, &credentials).map_err(refuse)?;
         }
         Ok(credentials)
+    }
+
+    /// The token of `--default-token-file`, if that exists. The node reads the same file, so its
+    /// group may have access.
+    fn default_token(&self) -> Result<Option<String>> {
+        let path = self.default_token_file.as_ref().filter(|it| it.try_exists().unwrap_or(true));
+        let Some(path) = path else { return Ok(None) };
+        let token = gavel_text::read(path).context("--default-token-file cannot be read")?;
+        ensure!(
+            path.metadata()?.permissions().mode() & 0o006 == 0,
+            "--default-token-file names {}, which is open to every user. Run chmod o= on it.",
+            path.display()
+        );
+        Ok(Some(token.trim().into()))
     }
 
     /// Resolves the nodes' names. One may have no address yet, since its host may be down.
@@ -347,6 +371,27 @@ mod tests {
     fn a_data_directory_may_be_relative() {
         let settings = Settings::parse("fix.toml", "admin = ['demo/node-1']".into()).unwrap();
         assert!(settings.load().is_ok());
+    }
+
+    #[test]
+    fn the_default_token_is_for_loopback_and_gives_way_to_a_configured_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("gateway.token");
+        let tokens = |text: &str| {
+            let settings = Settings::parse("fix.toml", text.into()).unwrap();
+            let settings = Settings { default_token_file: Some(file.clone()), ..settings };
+            settings.credentials().map(|it| [it.token, it.loopback_token])
+        };
+        let set_mode = |mode| std::fs::set_permissions(&file, PermissionsExt::from_mode(mode));
+        assert_eq!(tokens("").unwrap(), [None, None]);
+        std::fs::write(&file, "secret\n").unwrap();
+        set_mode(0o644).unwrap();
+        assert!(tokens("").unwrap_err().to_string().contains("open to every user"));
+        set_mode(0o640).unwrap();
+        assert_eq!(tokens("admin = ['http://n1:8080']").unwrap(), [None, Some("secret".into())]);
+        set_mode(0o600).unwrap();
+        let named = format!("admin_token_file = '{}'", file.display());
+        assert_eq!(tokens(&named).unwrap(), [Some("secret".into()), None]);
     }
 
     #[test]

@@ -1,12 +1,13 @@
 //! The gateway's counters, and the port that serves metrics, health probes and its sessions.
 //!
-//! Invariants: the port is read-only and has no login, so only callers on loopback are shown
-//! the sessions' names and addresses.
+//! Invariants: the port is read-only and has no login. So other hosts get only the probes, unless
+//! `open_metrics` is set, and only root and the gateway's user are shown the sessions.
 //! Limits: [`REQUESTS_MAX`], [`REQUEST_TIMEOUT`].
 
 use crate::admission::Refusal;
 use crate::gateway::Gateway;
-use gavel_api::{Text, is_loopback, lock};
+use gavel_api::{Text, is_loopback, local_caller, lock};
+use gavel_config::{Exposure, Guards, Port};
 use gavel_fix::Status;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
@@ -101,21 +102,46 @@ fn reaches_nodes(gateway: &Gateway) -> bool {
     gateway.reference_data.is_reachable.load(Relaxed) && gateway.listing.has_primary.load(Relaxed)
 }
 
-fn answer<B>(gateway: &Gateway, request: &Request<B>, peer: SocketAddr) -> Response<String> {
+/// Who has made a connection to the port.
+#[derive(Clone, Copy)]
+struct Caller {
+    address: SocketAddr,
+    /// The id of the user of this host, if that is known.
+    user: Option<u32>,
+}
+
+impl Caller {
+    fn reads_metrics(self, is_open: bool) -> bool {
+        let guards = Guards { is_open, ..Guards::default() };
+        !matches!(Port::Fix.exposure(self.address, guards), Exposure::Refused { .. })
+    }
+
+    fn reads_sessions(self, headers: &hyper::HeaderMap) -> bool {
+        let host = headers.get("host").map(|it| it.to_str().unwrap_or_default());
+        let is_owner = [Some(0), Some(rustix::process::geteuid().as_raw())].contains(&self.user);
+        is_owner && host.is_none_or(is_loopback) && !local_caller::is_forwarded(headers)
+    }
+}
+
+fn answer<B>(gateway: &Gateway, request: &Request<B>, caller: Caller) -> Response<String> {
     const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
-    let host = request.headers().get("host").map(|it| it.to_str().unwrap_or_default());
-    let is_local = peer.ip().to_canonical().is_loopback() && host.is_none_or(is_loopback);
+    let reads_metrics = caller.reads_metrics(gateway.settings.keys.open_metrics);
     let is_ready = gateway.is_ready() && gateway.listing.has_primary.load(Relaxed);
     let (status, media_type, body) = match request.uri().path() {
-        "/metrics" => (200, TEXT, metrics(gateway)),
+        "/metrics" if reads_metrics => (200, TEXT, metrics(gateway)),
+        "/metrics" => {
+            (403, TEXT, "Ask at a loopback address, or set open_metrics = true.\n".into())
+        }
         "/livez" => (200, TEXT, "ok\n".into()),
         "/readyz" if is_ready => (200, TEXT, "ok\n".into()),
         "/readyz" => (503, TEXT, "The gateway takes no Logon now.\n".into()),
-        "/sessions" if is_local => {
+        "/sessions" if caller.reads_sessions(request.headers()) => {
             let sessions = serde_json::json!({ "sessions": gateway.sessions.shown() });
             (200, "application/json", format!("{sessions}\n"))
         }
-        "/sessions" => (403, TEXT, "Ask on the gateway's host, at a loopback address.\n".into()),
+        "/sessions" => {
+            (403, TEXT, "Ask as root on the gateway's host, at a loopback address.\n".into())
+        }
         _ => (404, TEXT, "The paths are /metrics, /livez, /readyz and /sessions.\n".into()),
     };
     let response = Response::builder().status(status).header("content-type", media_type);
@@ -131,17 +157,42 @@ pub(crate) async fn serve(gateway: &Arc<Gateway>, listener: TcpListener) {
             continue;
         };
         let gateway = Arc::clone(gateway);
-        let service = hyper::service::service_fn(move |request| {
-            std::future::ready(Ok::<_, !>(answer(&gateway, &request, peer)))
-        });
-        let connection = hyper::server::conn::http1::Builder::new()
-            .keep_alive(false)
-            .half_close(true)
-            .serve_connection(TokioIo::new(stream), service);
+        let connection = async move {
+            let caller = Caller { address: peer, user: local_caller::user_of(&stream).await };
+            let service = hyper::service::service_fn(move |request| {
+                std::future::ready(Ok::<_, !>(answer(&gateway, &request, caller)))
+            });
+            let connection = hyper::server::conn::http1::Builder::new()
+                .keep_alive(false)
+                .half_close(true)
+                .serve_connection(TokioIo::new(stream), service);
+            connection.await
+        };
         tokio::spawn(async move {
             // Errors are ignored: a caller that is slow or has gone needs no answer.
             let _ = tokio::time::timeout(REQUEST_TIMEOUT, connection).await;
             drop(permit);
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn other_hosts_get_metrics_only_if_they_are_open_and_other_users_get_no_sessions() {
+        let root = Caller { address: "127.0.0.1:1".parse().unwrap(), user: Some(0) };
+        let remote = Caller { address: "192.0.2.1:1".parse().unwrap(), user: None };
+        assert!(root.reads_metrics(false) && remote.reads_metrics(true));
+        assert!(!remote.reads_metrics(false));
+        let other = Caller { user: Some(rustix::process::geteuid().as_raw() + 1), ..root };
+        let mut headers = hyper::HeaderMap::new();
+        assert_eq!(
+            [root, other, remote].map(|it| it.reads_sessions(&headers)),
+            [true, false, false]
+        );
+        headers.insert("via", "1.1 proxy".parse().unwrap());
+        assert!(!root.reads_sessions(&headers));
     }
 }

@@ -39,6 +39,7 @@ pub(super) fn check(found: &mut HealthIssues, status: &Status) {
     }
     if let Some(first) = venue.firms_stopped.first() {
         let summary = format!("Firms with order entry stopped: {}.", venue.firms_stopped.len());
+        let first = gavel_api::shell_word(first);
         let action = format!(
             "See `gavel venue firm show`; resume with `gavel venue start-orders --firm {first}`."
         );

@@ -25,9 +25,14 @@ fn reply(page: Text) -> Reply {
     Reply::new(200, "text/plain; version=0.0.4; charset=utf-8", page.into_string().into())
 }
 
-pub(crate) fn standard(api: &Api, _: &Call) -> Result<Reply, Problem> {
+pub(crate) fn standard(api: &Api, call: &Call) -> Result<Reply, Problem> {
     let denied = api.denied.each_ref().map(|count| count.load(Relaxed));
-    Ok(reply(page(&api.node.status(), denied)))
+    let mut status = api.node.status();
+    // No other series names a firm or tells of money.
+    if call.user.is_none() {
+        status.venue.ledger.assets.clear();
+    }
+    Ok(reply(page(&status, denied)))
 }
 
 fn page(status: &Status, denied: [u64; 2]) -> Text {

@@ -60,10 +60,13 @@ entries! {
         /// With several firms, a quota that is not set is three times the table's free entries.
         #[serde(rename = "default_shares")]
         default_quotas: bool,
-        /// What the feed tells of a running auction: full (the default), displayed or off.
+        /// What the feed tells of a running auction: displayed (the default), full or off.
         imbalances: String,
         /// For how many hours after its day's close a trade can be busted, up to 168; default: 0.
         bust_hours: u32,
+        /// The document may change credentials, widen rights and loosen limits. Without this, it is
+        /// refused if it would.
+        loosen: bool,
     }
 
     /// Something that accounts hold.
@@ -301,6 +304,8 @@ entries! {
         public_key: String,
         /// The only sessions that it may open; empty for any.
         sessions: Vec<String>,
+        /// It may log on from another host without TLS, as on a firm's own cable.
+        plaintext: bool = flag("BOOL", Kind::Bool),
         /// The key is permanently revoked, and can open no session.
         revoked: bool,
     }
@@ -397,12 +402,16 @@ documents! {
         pub requires_keys: bool,
         /// Ordered by id, with those that are revoked.
         pub keys: Vec<Key>,
+        /// The venue's fingerprint, which a firm needs beside its key; null until there is one.
+        pub fingerprint: Option<String>,
     }
 }
 
 /// A change of the venue's instruments, calendars, firms, keys or limits.
 #[derive(Clone, Debug, PartialEq)]
 pub enum VenueChange {
+    /// Changes the key that has this name or id.
+    Key(String, Key),
     /// Bring the venue to what the document says.
     Apply(VenueFile),
     /// As `Apply`, for one entry that must be new.

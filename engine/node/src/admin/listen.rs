@@ -89,7 +89,7 @@ impl Listener {
     /// The URL, and who may use it.
     pub(crate) fn describe(&self, start: &Start) -> String {
         let users = match start.settings.admin.users.len() {
-            0 => "open to every user of this host".into(),
+            0 => "only root and this user have rights".into(),
             count => format!("{count} users"),
         };
         format!("{} (also metrics and the admin API; {users})", self.url)

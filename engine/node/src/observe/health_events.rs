@@ -27,6 +27,7 @@ const AT_ONCE: &[&str] = &[
     "old_copy",
     "order_address_differs",
     "orders_stopped",
+    "port_open",
     "port_unprotected",
     "rehearsal",
     "removed",

@@ -101,9 +101,7 @@ pub(crate) fn last_begun() -> LogId {
 
 /// The command that voids a record of this data directory.
 pub(crate) fn void_command(data: &Path, index: Index) -> String {
-    let path = data.display().to_string();
-    let is_plain = path.chars().all(|it| it.is_alphanumeric() || "/._-+".contains(it));
-    let word = if is_plain { path } else { format!("'{}'", path.replace('\'', r"'\''")) };
+    let word = gavel_api::shell_word(&data.display().to_string());
     format!("gavel data void {word} {index}")
 }
 

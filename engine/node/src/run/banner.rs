@@ -93,7 +93,7 @@ impl Banner {
         store.notes().iter().chain(&medium.remark).for_each(|note| self.add("", note));
         let rule = match medium.keeps {
             _ if start.settings.cluster.is_some() => {
-                let data = start.settings.data_dir.display();
+                let data = gavel_api::shell_word(&start.settings.data_dir.to_string_lossy());
                 &format!("by its cluster's rule: see `gavel cluster status {data}`")
             }
             Keeps::All => "when durable here (rule: local)",

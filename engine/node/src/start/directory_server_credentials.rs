@@ -1,13 +1,14 @@
 //! Reads the certificates and passwords that `[directory_server]` names, at start and at a reload.
 //!
-//! Invariants: a reload that fails changes nothing; only a restart switches TLS off.
+//! Invariants: a reload that fails changes nothing; only a restart switches TLS off; beyond
+//! loopback the port has users and TLS, unless the operator has waived them.
 //! Not here: access control (gavel-directory-server).
 
 use super::credentials::{check_dates, read_file, read_tls, read_tokens};
 use super::path_expansion::Origin;
 use super::validated_inputs::Start;
 use gavel_api::tls::{self, ServerTls};
-use gavel_config::{ConfigError, DirectoryServerSettings, Settings};
+use gavel_config::{ConfigError, DirectoryServerSettings, Exposure, Guards, Port, Settings};
 use gavel_io::peers::ClusterKey;
 
 /// The directory server's settings and credentials, which a reload replaces.
@@ -44,7 +45,37 @@ pub fn read_again(start: &Start) -> Result<Loaded, ConfigError> {
         let key = Origin { name: "directory_server.tls_cert", file: &file, line: None };
         return Err(key.refuse("is not set any more", "Restart the node to switch TLS off"));
     }
+    refuse_exposure(start, &settings, (&file, &text))?;
     load(start, &settings, (&file, &text))
+}
+
+/// Applies the rule for all ports to the configuration that the node was started with.
+///
+/// # Errors
+/// If the port lacks users or TLS beyond loopback.
+pub fn check_exposure(start: &Start) -> Result<(), ConfigError> {
+    let file = start.config_file.as_ref().map(|path| path.display().to_string());
+    let settings = &start.settings.directory_server;
+    refuse_exposure(start, settings, (&file.unwrap_or_default(), &start.text))
+}
+
+fn refuse_exposure(
+    start: &Start,
+    settings: &DirectoryServerSettings,
+    source: (&str, &str),
+) -> Result<(), ConfigError> {
+    let address = start.settings.listen;
+    let guards = Guards {
+        has_credentials: !settings.users.is_empty(),
+        has_tls: settings.tls.is_some(),
+        is_open: start.settings.is_open,
+        allows_plaintext: settings.allow_plaintext,
+    };
+    let Exposure::Refused { lacks, fix } = Port::Directory.exposure(address, guards) else {
+        return Ok(());
+    };
+    let what = format!("is {address}: beyond loopback the directory needs {lacks}");
+    Err(Origin::key("orders.listen", source).refuse(&what, fix))
 }
 
 /// For `--check`: reads the files, if the section names any, and checks the dates of the node's

@@ -252,6 +252,9 @@ impl Planner<'_> {
             let old = self.before.account_limits.get(&Account(id)).copied().unwrap_or_default();
             let new =
                 overlay_limits(old, limits.as_ref()).map_err(|invalid| place.refuse(invalid))?;
+            if super::loosening::loosens_limits(&old, &new) {
+                self.plan.loosened.push(format!("the limits of account {id}"));
+            }
             if self.describe_limits(&format!("account {id}"), &old, &new) {
                 self.plan.draft.control((KillScope::Account, id), OperatorAction::SetLimits, new);
             }

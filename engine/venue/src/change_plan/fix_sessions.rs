@@ -125,8 +125,9 @@ impl Planner<'_> {
         }
         if old.is_connected {
             let detail = format!(
-                "FIX session {name} is logged on. Run `gavel fix disconnect {name}` first, or \
-                 disable it."
+                "FIX session {name} is logged on. Run `gavel fix disconnect {}` first, or \
+                 disable it.",
+                gavel_api::shell_word(name)
             );
             return Err(Problem::conflict("logged_on", detail));
         }

@@ -354,7 +354,7 @@ impl Planner<'_> {
         change.extend(said_phase);
         let waits = phase.is_some() && self.after.halted_calendars.contains(&entry.calendar);
         if waits && entry.listing == Listing::Listed {
-            let name = self.after.calendar_name(entry.calendar);
+            let name = gavel_api::shell_word(self.after.calendar_name(entry.calendar));
             change += &format!(" It opens with `gavel venue phase --calendar {name} scheduled`.");
         }
         change.extend(has_new_rates.then_some(crate::assets_and_fees::RATES_STAY));

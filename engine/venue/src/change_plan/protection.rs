@@ -21,6 +21,9 @@ impl Planner<'_> {
         self.require(Feature::Quotes, "protection")?;
         let fields = differences(Some(&quote_limits(&old)), &quote_limits(&new));
         self.say(format!("The market-maker protection of account {account} changes: {fields}."));
+        if super::loosening::loosens_protection(&old, &new) {
+            self.plan.loosened.push(format!("the market-maker protection of account {account}"));
+        }
         self.plan.draft.protect(account, &new);
         self.plan.touches_risk = true;
         Ok(())

@@ -112,6 +112,9 @@ impl Planner<'_> {
         if !currency.is_empty() && !currencies.any(|it| it == new.currency) {
             change += " No instrument has that currency.";
         }
+        if super::loosening::loosens_scope(old, new) {
+            self.plan.loosened.push(format!("the limits of {whose} in {scope}"));
+        }
         self.say(change);
         self.plan.draft.limit(new);
         self.plan.touches_risk = true;

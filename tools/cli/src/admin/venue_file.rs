@@ -26,6 +26,9 @@ pub(crate) enum FileVerb {
         /// Let firms gain or lose accounts that have balances, instead of refusing the file.
         #[arg(long)]
         with_balances: bool,
+        /// Let it change credentials, widen rights and loosen limits, instead of refusing the file.
+        #[arg(long)]
+        loosen: bool,
         #[command(flatten)]
         table: Box<TableArgs>,
         #[command(flatten)]
@@ -48,7 +51,7 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
             let after = after.map(|after| format!("&after={after}")).unwrap_or_default();
             read(connection, &format!("venue/audit?stale={stale}{after}"), print_register::audit)
         }
-        FileVerb::Apply { file, consent, reopen, with_balances, table, change } => {
+        FileVerb::Apply { file, consent, reopen, with_balances, loosen, table, change } => {
             let mut read = venue_file::read(file, &table.options())?;
             report(&read.left_out);
             let [cancels, trades, reopens] =
@@ -71,16 +74,28 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
             read.document.calendar.iter_mut().for_each(|it| it.cancel_orders = cancels);
             let consenting = serde_json::to_value(&read.document)?;
             call(&change.connection, |node| {
-                let mut answer = node.change("PATCH /admin/venue", &body, change, None);
-                let problem = answer.as_ref().err().and_then(|it| it.downcast_ref::<Problem>());
-                if consent.cancel_orders && problem.is_some_and(|it| it.code == "orders_live") {
-                    answer = node.change("PATCH /admin/venue", &consenting, change, None);
+                let mut sent = &body;
+                let mut answer = node.change("PATCH /admin/venue", sent, change, None);
+                if consent.cancel_orders && is_refused(&answer, "orders_live") {
+                    sent = &consenting;
+                    answer = node.change("PATCH /admin/venue", sent, change, None);
+                }
+                // Older nodes refuse this consent too.
+                if *loosen && is_refused(&answer, "loosens") {
+                    let mut loosening = sent.clone();
+                    loosening["venue"]["loosen"] = true.into();
+                    answer = node.change("PATCH /admin/venue", &loosening, change, None);
                 }
                 let answer = answer.map_err(|error| with_line(error, &read))?;
                 Ok((with_left_out(answer, &read.left_out), print::applied))
             })
         }
     }
+}
+
+fn is_refused<T>(answer: &Result<T>, code: &str) -> bool {
+    let problem = answer.as_ref().err().and_then(|it| it.downcast_ref::<Problem>());
+    problem.is_some_and(|it| it.code == code)
 }
 
 /// If the node has refused an entry of the venue file, prefixes the error with its file and line.

@@ -36,7 +36,7 @@ pub(super) struct Output<'a> {
 }
 
 fn create(path: &Path) -> Result<BufWriter<File>> {
-    let file = File::create_new(path).with_context(|| format!("cannot make {}", path.display()))?;
+    let file = crate::private_file::create(path)?;
     Ok(BufWriter::new(file))
 }
 

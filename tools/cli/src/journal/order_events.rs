@@ -3,7 +3,7 @@
 use super::Source;
 use super::period::Period;
 use crate::outcome::Outcome;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use gavel_node::history::{order_events, phase_events};
 use gavel_node::offline::{History, Played, Span};
 use serde_json::json;
@@ -52,9 +52,7 @@ fn run(
     let span = period.span()?;
     let began = Instant::now();
     let file = match out {
-        Some(path) => {
-            File::create_new(path).with_context(|| format!("cannot make {}", path.display()))?
-        }
+        Some(path) => crate::private_file::create(path)?,
         // Bypass `Stdout`, whose line buffering would scan all the output for line ends.
         None => std::io::stdout().as_fd().try_clone_to_owned()?.into(),
     };

@@ -1,7 +1,7 @@
 //! Writes postings as a journal for hledger, with the balances after them as assertions.
 //!
 //! Inputs -> outputs: postings and balances as JSON lines -> the journal, on standard output.
-//! Invariants: a user's text stands only in a transaction's comment, where hledger reads no syntax.
+//! Invariants: a user's text stands only in a transaction's comment, as the value of one tag.
 //! Limits: memory holds three sums for each balance, and no posting.
 
 use anyhow::{Context, Result};
@@ -110,7 +110,7 @@ impl Journal {
             ("reason", row.reason.as_deref()),
         ];
         for (tag, text) in tags.into_iter().filter_map(|(tag, text)| Some((tag, text?))) {
-            write!(self.out, ", {tag}: {}", printable(text))?;
+            write!(self.out, ", {tag}: {}", tag_value(text))?;
         }
         Ok(writeln!(self.out)?)
     }
@@ -146,6 +146,11 @@ impl Journal {
     }
 }
 
+/// A comma ends a tag's value, and what follows could be read as another tag.
+fn tag_value(text: &str) -> String {
+    printable(text).replace(',', ";")
+}
+
 fn account(id: Account) -> String {
     match id {
         Account(0) => "outside".into(),
@@ -159,5 +164,13 @@ fn commodity(asset: &str) -> String {
         asset.into()
     } else {
         format!("\"{asset}\"")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_reason_adds_no_tag() {
+        assert_eq!(super::tag_value("late, author: eve\n2027"), "late; author: eve\\n2027");
     }
 }

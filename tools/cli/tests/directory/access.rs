@@ -103,6 +103,10 @@ fn every_node_requires_tls_and_a_user_and_standbys_still_forward_writes() {
         assert_eq!(alice.put("own/a", "v"), refused(Error::PermissionDenied));
         assert_eq!(secured.client(node, api, "").get("map/a"), refused(Error::UserEmpty));
         assert_eq!(secured.client(node, api, "eve").get("map/a"), refused(Error::AuthFailed));
+        let members =
+            |user| secured.client(node, api, user).call(Call::Members(Default::default()));
+        assert_eq!(members("").map(drop), refused(Error::UserEmpty));
+        members("app").unwrap();
         let mut plain = Directory::new(config(&secured.cluster.endpoints(), api));
         assert_eq!(plain.get("map/a"), refused(Error::TlsRequired));
     }
@@ -111,6 +115,25 @@ fn every_node_requires_tls_and_a_user_and_standbys_still_forward_writes() {
     stranger.timeout = Duration::from_millis(500);
     let forwarded = Directory::new(stranger).call(Call::Forward(Forward::default()));
     assert!(forwarded.unwrap_err().to_string().contains("authentication failed"));
+}
+
+#[test]
+fn beyond_loopback_a_reload_without_users_is_refused() {
+    let mut secured = Secured::start(1);
+    secured.cluster.nodes[0].stop().unwrap();
+    let at = format!("0.0.0.0:{}", secured.cluster.nodes[0].addr().port());
+    let mut serve =
+        gavel(&format!("directory serve --config node-1.toml --data node-1 --listen {at}"));
+    let log = fs::File::create(secured.dir.path().join("node-1.log")).unwrap();
+    let node = Running(serve.current_dir(&secured.dir).stderr(log).spawn().unwrap());
+    until("the node serves", || can_read(&secured, "alice"));
+    let mut config: toml::Table = secured.text("node-1.toml").parse().unwrap();
+    let section = config["directory_server"].as_table_mut().unwrap();
+    section.retain(|key, _| !["users", "client_ca"].contains(&key));
+    secured.write("node-1.toml", &config.to_string());
+    succeed(Command::new("sh").args(["-c", &format!("kill -HUP {}", node.0.id())]));
+    until("the refusal", || secured.text("node-1.log").contains("needs credentials").then_some(()));
+    assert!(can_read(&secured, "alice").is_some());
 }
 
 #[test]
@@ -185,7 +208,9 @@ fn etcdctl_the_verbs_and_a_matching_node_log_in() {
         succeed(&mut secured.etcdctl("--cert=alice.crt --key=alice.key get map/a")),
         "map/a\n1\n"
     );
-    succeed(&mut secured.etcdctl("--user=app:app-0123456789abcdef endpoint health --cluster"));
+    succeed(&mut secured.etcdctl("--user=app:app-0123456789abcdef endpoint health"));
+    succeed(&mut secured.etcdctl("--user=app:app-0123456789abcdef member list"));
+    succeed(&mut secured.etcdctl("--cert=alice.crt --key=alice.key endpoint health --cluster"));
     let mut watch = secured.etcdctl("--user=app:app-0123456789abcdef watch map/a --rev=1");
     let mut watch = Running(watch.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
     let mut events = BufReader::new(watch.0.stdout.take().unwrap()).lines();

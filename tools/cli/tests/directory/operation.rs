@@ -165,23 +165,33 @@ fn progress_is_reported_at_the_configured_interval() {
 }
 
 #[test]
-fn a_port_beyond_loopback_without_tls_and_users_is_a_finding() {
+fn a_port_beyond_loopback_without_users_is_refused_or_shown_as_open() {
     let (dir, mut cluster) = start(1);
     let at = cluster.nodes[0].addr();
-    assert!(!http(at, "GET /health", "").1.contains("port_unprotected"));
+    assert!(!http(at, "GET /health", "").1.contains("port_open"));
     cluster.nodes[0].kill().unwrap();
     let line = format!(
         "directory serve --config node-1.toml --data node-1 --listen 0.0.0.0:{}",
         at.port()
     );
+    for flag in [" --check", ""] {
+        let refused = gavel(&format!("{line}{flag}")).current_dir(&dir).output().unwrap();
+        let said = String::from_utf8(refused.stderr).unwrap();
+        assert!(refused.status.code() == Some(2) && said.contains("needs credentials"), "{said}");
+    }
+    let file = dir.path().join("node-1.toml");
+    let mut config: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
+    let orders = config.entry("orders").or_insert_with(|| toml::Table::new().into());
+    orders.as_table_mut().unwrap().insert("open".into(), true.into());
+    std::fs::write(&file, config.to_string()).unwrap();
     let mut serve = Command::new(GAVEL);
     serve.args(line.split(' ')).current_dir(&dir).stderr(std::process::Stdio::piped());
     let mut node = Running(serve.spawn().unwrap());
     let mut events = BufReader::new(node.0.stderr.take().unwrap()).lines().map(Result::unwrap);
     assert!(events.any(|line| line.contains("without TLS and users")));
     let health = until("health", || Some(http(at, "GET /health", "")).filter(|it| it.0 == 200));
-    assert!(health.1.contains("port_unprotected"));
-    assert_eq!(metric(at, r#"problem{code="port_unprotected",severity="warning"}"#), Some(1));
+    assert!(health.1.contains("port_open"));
+    assert_eq!(metric(at, r#"problem{code="port_open",severity="warning"}"#), Some(1));
 }
 
 #[test]

@@ -264,6 +264,38 @@ fn check_metrics(page: &str) {
 }
 
 #[test]
+fn an_old_venue_file_brings_back_no_password_session_or_limit_unasked() {
+    let venue = Venue::new();
+    let _cluster = one_node(&venue);
+    fs::write(venue.path("password"), "open sesame").unwrap();
+    for line in [
+        "venue firm admit a --accounts 1",
+        "venue limits --firm a --qty-max 900",
+        "fix add A --firm a --password-file password",
+        "fix add B --firm a --password-file password",
+    ] {
+        run(&venue, line);
+    }
+    let old = crate::gavel(&venue.path(""), &["venue", "show", "--admin", "nodes/node-1"]).stdout;
+    let old = String::from_utf8(old).unwrap();
+    let new = "\n[[fix_session]]\nname = 'NEW'\ncertificate = 'c'\n";
+    fs::write(venue.path("old.toml"), old + new).unwrap();
+    fs::write(venue.path("password"), "another secret").unwrap();
+    for line in [
+        "fix change A --password-file password",
+        "fix remove B",
+        "venue limits --firm a --qty-max 9",
+    ] {
+        run(&venue, line);
+    }
+    let named = "undo: the access of FIX session A; the limits of firm a; the removal of FIX \
+                 session B. Update";
+    venue.refuses(1, "venue apply old.toml --admin nodes/node-1", named);
+    assert_eq!(run(&venue, "venue apply old.toml --loosen")["changed"], true);
+    assert_eq!(run(&venue, "venue apply old.toml")["changed"], false);
+}
+
+#[test]
 fn a_drop_copy_without_a_firm_has_the_reports_of_every_firm() {
     let venue = Venue::new();
     let cluster = one_node(&venue);

@@ -111,6 +111,8 @@ fn a_member_that_joined_by_a_snapshot_names_what_it_lacks_and_does_not_blame_its
     });
     nodes.kill(addrs[2]).unwrap();
     venue.json(1, &format!("data orders {data} --from 2 --out orders.csv"));
+    let permissions = std::fs::metadata(venue.path("orders.csv")).unwrap().permissions();
+    assert_eq!(std::os::unix::fs::PermissionsExt::mode(&permissions) & 0o777, 0o600);
     std::fs::write(venue.path(&format!("{data}/snap-{:016x}.gvs", index.unwrap())), "rot").unwrap();
     venue.refuses(2, &format!("data state {data}"), "no intact snapshot");
 }

@@ -38,6 +38,7 @@ use judge::{Judge, Tally};
 use script::{BookFile, Contents, Line, Script};
 use serde::Serialize;
 use std::fs::File;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tempfile::NamedTempFile;
@@ -171,7 +172,8 @@ fn replay(args: &ReplayArgs) -> Result<ReplayReport> {
 /// Opens a flag's output file before the replay, so that a wrong path costs no time.
 fn create(flag: &str, path: Option<&Path>) -> Result<Option<File>> {
     let Some(path) = path else { return Ok(None) };
-    File::create(path).map(Some).with_context(|| format!("{flag}: cannot write {}", path.display()))
+    let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(path);
+    file.map(Some).with_context(|| format!("{flag}: cannot write {}", path.display()))
 }
 
 /// A client of the admin API that `--admin` names.
@@ -281,7 +283,7 @@ impl<'a> Run<'a> {
             }
         };
         let key = args.key.as_deref().map(session::read_key).transpose()?;
-        let client = Access { addrs, key, ..Access::default() }
+        let client = Access { addrs, key, tls: args.tls.clone(), ..Access::default() }
             .connect(session::new_uuid(), |it| it.in_flight_max = args.pipeline as usize)?;
         let total = day.contents.lines;
         let mut kills_due: Vec<u64> =

@@ -118,7 +118,7 @@ impl Service {
         let loaded = self.start.read_configuration().and_then(|(file, text)| {
             let admin =
                 AdminSettings { listen: own.admin.listen, ..Settings::parse(&file, &text)?.admin };
-            load(&admin, (&file, &text))
+            load(&admin, (&file, &text))?.with_token_dir(self.start.admin.token_dir.as_deref())
         });
         let loaded = loaded.map_err(not_reloaded)?;
         if loaded.settings.tls.is_some() != own.admin.tls.is_some() {
@@ -126,7 +126,8 @@ impl Service {
         }
         if loaded.settings.users.is_empty() && !self.examiner.loaded().settings.users.is_empty() {
             return Err(not_reloaded(
-                "Removing all admin.users opens the API, and needs a restart.",
+                "Removing all admin.users opens the API to root and the node's user, and needs a \
+                 restart.",
             ));
         }
         Ok(loaded)

@@ -9,6 +9,7 @@ mod configuration;
 mod dry_run_counts;
 mod ledger_transfers;
 mod legacy_records;
+mod outdated_venue_file;
 mod reference_data;
 mod risk_controls;
 mod snapshot_and_backup;

@@ -9,6 +9,7 @@
 //! Limits: [`ATTEMPTS_MAX`].
 //! Not here: what a request means (gavel-venue).
 
+use super::outdated_venue_file::changes_to_log;
 use crate::admin::emergency_control_wins::firms_of;
 use crate::admin::service::Service;
 use crate::observe::executor_queries::Query;
@@ -63,12 +64,8 @@ impl Service {
             };
             let used_shadow = emergency_lock.is_none();
 
-            if plan.touches_risk {
-                caller.require(Role::Risk)?;
-            }
-            if plan.grants_admin {
-                caller.require(Role::Admin)?;
-            }
+            require_roles(&plan, caller)?;
+            self.refuse_loosening(change, &plan)?;
             if !change.is_quick_emergency() {
                 lock(&self.stops).check(&plan.draft, &after, caller.received())?;
             }
@@ -96,7 +93,7 @@ impl Service {
                 let more = self.cancel_ahead(&plan, &venue, caller)?;
                 cancelled_ahead = cancelled_ahead.zip(more).map(|(earlier, more)| earlier + more);
             }
-            let note = Note { changes: plan.changes.clone(), ..caller.note(summary) };
+            let note = Note { changes: changes_to_log(&plan), ..caller.note(summary) };
             self.reference_handle.count_first(&plan.draft, venue.orders(), &note)?;
             let receipt = self.reference_handle.commit(&plan.draft, Some(venue.revision), &note)?;
             match receipt.outcome {
@@ -230,6 +227,16 @@ impl Service {
         receipt.outcome.map_err(|why| refusal(why, venue))?;
         Ok(self.reference_handle.finish(receipt).map(|more| cancelled + more))
     }
+}
+
+fn require_roles(plan: &Plan, caller: &Caller) -> Result<(), Problem> {
+    if plan.touches_risk {
+        caller.require(Role::Risk)?;
+    }
+    if plan.grants_admin {
+        caller.require(Role::Admin)?;
+    }
+    Ok(())
 }
 
 fn require_founded(venue: &VenueState) -> Result<(), Problem> {

@@ -203,6 +203,7 @@ impl Service {
             // with the requested settings then.
             after = now.or((!is_finished).then_some(after)).ok_or_else(|| {
                 let symbol = self.reference_handle.in_force().label(symbol);
+                let symbol = gavel_api::shell_word(&symbol);
                 Problem::unconfirmed(format!(
                     "The command is logged, but an order or another change came between, and it is \
                      not in force. See `gavel venue instrument show {symbol}`."

@@ -89,7 +89,12 @@ fn under_tls_every_route_needs_a_token_or_a_listed_certificate() {
     let client = |token: Option<&str>, identity| {
         Api::with(
             &place,
-            &Credentials { token: token.map(Into::into), ca_pem: Some(ca.clone()), identity },
+            &Credentials {
+                token: token.map(Into::into),
+                ca_pem: Some(ca.clone()),
+                identity,
+                ..Credentials::default()
+            },
         )
     };
     let holder = |name, issuer| client(None, Some(certify(&place, name, name, Some(issuer))));
@@ -164,7 +169,7 @@ fn a_withdrawn_certificate_or_authority_is_refused_on_an_open_connection() {
     let _node = place.start();
     let token = Some(TOKEN.into());
     let ca_pem = Some(ca.clone());
-    let ops = Api::with(&place, &Credentials { token, ca_pem, identity: None });
+    let ops = Api::with(&place, &Credentials { token, ca_pem, ..Credentials::default() });
     let line =
         format!("s_client -quiet -cert alice.pem -key alice.key -connect {}", &url(&place)[8..]);
     let mut openssl = Command::new("openssl");

@@ -28,7 +28,8 @@ fn start() -> (NodeDir, Node, Api) {
     let users = USER.replace("}]", &format!("}}{}]", users.concat()));
     configure(&place, &format!("{TLS}client_ca = 'DIR/clients.pem'\n{users}"));
     let node = place.start();
-    let credentials = Credentials { token: Some(TOKEN.into()), ca_pem: Some(ca), identity: None };
+    let credentials =
+        Credentials { token: Some(TOKEN.into()), ca_pem: Some(ca), ..Credentials::default() };
     let ops = Api::with(&place, &credentials);
     (place, node, ops)
 }

@@ -8,6 +8,7 @@ mod emergency_controls;
 mod feed;
 mod host_users_and_time_zones;
 mod kernel_bypass;
+mod local_users;
 mod market_status;
 mod orders_during_pause;
 mod roles;

@@ -78,6 +78,33 @@ fn an_operator_gets_neither_the_hashes_nor_a_drop_copy_of_the_whole_venue() {
 }
 
 #[test]
+fn a_viewer_and_the_support_bundle_get_no_fees_limits_or_reasons_of_freezes() {
+    let (_place, _node, [viewer, clearing, .., admin]) = start();
+    let limits = json!({ "qty_max": 737_373_737 });
+    let firm =
+        json!({ "name": "a", "maker_fee": "0.737%", "taker_fee": "0.737%", "limits": limits });
+    admin.ok("POST /admin/firms", &firm.to_string());
+    admin.ok("PUT /admin/limits/1", &limits.to_string());
+    admin.ok("PUT /admin/ledger/freezes/1?reason=sanctions", "");
+    let shown = |user: &Api, routes: &[&str]| {
+        let said = String::from_iter(routes.iter().map(|it| user.send(it, &[], "").1.to_string()));
+        ["0.737%", "737373737", "sanctions"].map(|it| said.contains(it))
+    };
+    let routes = [
+        "GET /admin/venue",
+        "GET /admin/firms",
+        "GET /admin/limits",
+        "GET /admin/limits/1",
+        "GET /admin/audit",
+        "GET /admin/venue/audit",
+    ];
+    assert_eq!(shown(&clearing, &routes), [true; 3]);
+    assert_eq!(shown(&viewer, &routes), [false; 3]);
+    assert_eq!(shown(&admin, &["POST /admin/support_bundle"]), [false; 3]);
+    assert_eq!(viewer.ok("GET /admin/venue", "")["firm"][0]["name"], "a");
+}
+
+#[test]
 fn no_password_reaches_an_answer_a_trail_or_an_event_whoever_sends_it_in_whatever_form() {
     let (_place, mut node, [viewer, .., admin]) = start();
     let mut said = String::new();

@@ -1,0 +1,99 @@
+//! Finds what a change *loosens*: the credentials that it replaces, the rights that it widens and
+//! the limits that it raises or removes.
+//!
+//! Invariants: nothing tells an outdated file from a current one, so only the direction counts.
+//! Not here: refusing a venue file for it (gavel-node).
+
+use super::Planner;
+use crate::reference_data_copy::ClientKey;
+use gavel_api::model::FixSession;
+use gavel_types::{KeyRole, ProtectionLimits, RiskLimits, ScopedLimits};
+
+impl Planner<'_> {
+    /// Notes what the change loosens of keys, FIX sessions, firms and freezes.
+    pub(super) fn note_loosened(&mut self) {
+        let before = self.before;
+        let after = &self.after;
+        let loosened = &mut self.plan.loosened;
+        if before.requires_keys() && !after.requires_keys() {
+            loosened.push("the need for keys".into());
+        }
+        for new in after.valid_keys() {
+            if before.keys.get(&new.key.identity.key_id).is_some_and(|old| widens_key(old, new)) {
+                loosened.push(format!("the rights of key {}", new.key.name));
+            }
+        }
+        for (id, new) in &after.fix {
+            let new = &new.terms.definition;
+            let name = new.name.clone().unwrap_or_default();
+            match before.fix.get(id).map(|old| widens_fix(&old.terms.definition, new)) {
+                None => self.plan.added_fix.push(name),
+                Some(true) => loosened.push(format!("the access of FIX session {name}")),
+                Some(false) => {}
+            }
+        }
+        for (id, new) in after.firms.iter().filter(|(_, it)| !it.has_left) {
+            let Some(old) = before.firms.get(id) else { continue };
+            if old.has_left {
+                loosened.push(format!("the removal of firm {}", new.name));
+            } else if loosens_limits(&old.controls.limits, &new.controls.limits) {
+                loosened.push(format!("the limits of firm {}", new.name));
+            }
+        }
+        let thawed = before.frozen.difference(&after.frozen);
+        loosened.extend(thawed.map(|account| format!("the freeze of account {account}")));
+    }
+}
+
+fn widens_key(old: &ClientKey, new: &ClientKey) -> bool {
+    let role = |it: &ClientKey| (it.key.identity.role, it.is_gateway, it.is_custodian);
+    let is_lowered = match role(new) {
+        (KeyRole::Read, false, false) => old.key.identity.role != KeyRole::Read,
+        (KeyRole::Trade, false, false) => old.key.identity.role == KeyRole::Admin,
+        _ => false,
+    };
+    let had = &old.key.sessions;
+    let has = &new.key.sessions;
+    let gains_session = has.is_empty() || has.iter().any(|it| !had.contains(it));
+    role(old) != role(new) && !is_lowered
+        || old.firm != new.firm
+        || old.needs_tls && !new.needs_tls
+        || !had.is_empty() && gains_session
+}
+
+fn widens_fix(old: &FixSession, new: &FixSession) -> bool {
+    old.password_hash != new.password_hash
+        || old.certificate != new.certificate
+        || old.disabled.is_some() && new.disabled.is_none()
+        || old.drop_copy != new.drop_copy && new.drop_copy.as_deref() == Some("all")
+}
+
+/// True if an upper bound rises, or is removed by 0.
+fn rises<T: Copy + Default + PartialOrd>(old: T, new: T) -> bool {
+    old != T::default() && (new == T::default() || new > old)
+}
+
+pub(super) fn loosens_limits(old: &RiskLimits, new: &RiskLimits) -> bool {
+    rises(old.qty_max.0, new.qty_max.0)
+        || rises(old.notional_max, new.notional_max)
+        || rises(old.position_max.0, new.position_max.0)
+        || rises(old.collar.0, new.collar.0)
+        || rises(old.orders_max, new.orders_max)
+        || rises(old.rate_per_s, new.rate_per_s)
+        || old.rate_per_s != 0 && new.rate_burst.max(1) > old.rate_burst.max(1)
+        || new.duplicate_ms < old.duplicate_ms
+}
+
+pub(super) fn loosens_scope(old: &ScopedLimits, new: &ScopedLimits) -> bool {
+    rises(old.qty_max.0, new.qty_max.0)
+        || rises(old.position_max.0, new.position_max.0)
+        || rises(old.value_max, new.value_max)
+        || rises(old.collar_millionths, new.collar_millionths)
+}
+
+pub(super) fn loosens_protection(old: &ProtectionLimits, new: &ProtectionLimits) -> bool {
+    rises(old.volume_max, new.volume_max)
+        || rises(old.net_max, new.net_max)
+        || rises(old.fills_max, new.fills_max)
+        || new.window_ms < old.window_ms
+}
