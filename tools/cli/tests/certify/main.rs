@@ -33,7 +33,7 @@ fn failure(output: &Output) -> Option<(String, String)> {
 }
 
 /// Certifies `program`. For that, the verb runs the calling test again, which then is the program.
-fn failure_of(program: impl FnOnce()) -> Option<(String, String)> {
+fn failure_of(flags: &[&str], program: impl FnOnce()) -> Option<(String, String)> {
     if std::env::var_os("GAVEL_CONNECT").is_some() {
         // The test harness may have begun a line.
         println!();
@@ -43,11 +43,11 @@ fn failure_of(program: impl FnOnce()) -> Option<(String, String)> {
     let own = std::env::current_exe().unwrap();
     let test = std::thread::current();
     let line = [own.to_str().unwrap(), "--exact", test.name().unwrap(), "--nocapture"];
-    failure(&certify(&[&["--json", "--"], &line[..]].concat()))
+    failure(&certify(&[flags, &["--json", "--"], &line[..]].concat()))
 }
 
 fn assert_fails(mistake: Mistake, check: &str, words: &str) {
-    let (name, seen) = failure_of(|| plain_client::run(Some(mistake))).unwrap();
+    let (name, seen) = failure_of(&[], || plain_client::run(Some(mistake))).unwrap();
     assert_eq!(name, check, "{seen}");
     assert!(seen.contains(words), "{seen}");
 }
@@ -64,16 +64,32 @@ fn the_example_in_java_compiles_without_a_warning_and_passes() {
     assert!(compiled.success());
     let line = ["--json", "--", "java", "-cp", classes.path().to_str().unwrap(), "Certify"];
     assert_eq!(failure(&certify(&line)), None);
+    assert_eq!(failure(&certify(&[&["--tls"], &line[..]].concat())), None);
+    // The program's setting and the certification's flag disagree.
+    for (flag, setting, words) in [
+        ("--tls", "GAVEL_ENCRYPTION=PLAINTEXT", "or it used none"),
+        ("--timeout=10", "GAVEL_ENCRYPTION=ALWAYS", "certify it with --tls"),
+    ] {
+        let line = [&[flag, "--json", "--", "env", setting], &line[2..]].concat();
+        let (name, seen) = failure(&certify(&line)).unwrap();
+        assert_eq!(name, "logon");
+        assert!(seen.contains(words), "{seen}");
+    }
 }
 
 #[test]
 fn the_rust_sdk_passes() {
-    assert_eq!(failure_of(|| sdk_example::main().unwrap()), None);
+    assert_eq!(failure_of(&[], || sdk_example::main().unwrap()), None);
+}
+
+#[test]
+fn the_rust_sdk_passes_in_tls() {
+    assert_eq!(failure_of(&["--tls"], || sdk_example::main().unwrap()), None);
 }
 
 #[test]
 fn the_algorithm_of_the_manual_passes() {
-    assert_eq!(failure_of(|| plain_client::run(None)), None);
+    assert_eq!(failure_of(&[], || plain_client::run(None)), None);
 }
 
 #[test]

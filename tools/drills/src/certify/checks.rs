@@ -4,6 +4,7 @@ use super::Mistake;
 use super::judge::Judge;
 use super::program::Program;
 use super::proxy::{Alteration, Proxy};
+use super::socket::Identity;
 use super::traffic::{Execution, Logon, Sent, Traffic};
 use super::venue::{THROTTLE_BURST, Venue, new_seed};
 use crate::pause::pause;
@@ -87,15 +88,17 @@ pub(super) struct Run {
 }
 
 impl Run {
-    pub(super) fn start(command: &[OsString], timeout: Duration) -> Result<Self> {
+    pub(super) fn start(command: &[OsString], timeout: Duration, uses_tls: bool) -> Result<Self> {
         let venue = Venue::open(&own_binary()?, &new_seed())?;
         venue.back_up(EARLY_BACKUP)?;
         // The leader comes last, so that the program has to look for it.
         let leader = venue.leader()?;
         let mut nodes = venue.addrs();
         nodes.sort_by_key(|addr| *addr == leader);
-        let proxy = Proxy::start(&nodes)?;
-        let program = Program::start(command, proxy.addrs(), &venue.key_file())?;
+        let identity = uses_tls.then(|| Identity::read(&venue.identity_file())).transpose()?;
+        let proxy = Proxy::start(&nodes, identity.as_ref())?;
+        let fingerprint = identity.map(|it| it.fingerprint);
+        let program = Program::start(command, proxy.addrs(), &venue.key_file(), fingerprint)?;
         Ok(Self {
             program,
             proxy,

@@ -15,6 +15,7 @@ mod checks;
 mod judge;
 mod program;
 mod proxy;
+mod socket;
 mod traffic;
 pub mod venue;
 
@@ -34,6 +35,9 @@ pub struct CertifyArgs {
     #[arg(long, value_name = "SECONDS", default_value_t = 10)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=TIMEOUT_S_MAX))]
     timeout: u64,
+    /// Take only TLS, as a venue does from another host. GAVEL_FINGERPRINT names the venue.
+    #[arg(long)]
+    tls: bool,
     /// Print one line of JSON.
     #[arg(long)]
     json: bool,
@@ -85,7 +89,7 @@ struct Checklist {
 /// If the venue or the program cannot be started, or the venue fails.
 pub fn run(args: &CertifyArgs) -> Result<Outcome> {
     let began = Instant::now();
-    let mut run = Run::start(&args.command, Duration::from_secs(args.timeout))?;
+    let mut run = Run::start(&args.command, Duration::from_secs(args.timeout), args.tls)?;
     let mut checks = Vec::new();
     let mut has_failed = false;
     for check in CHECKS {

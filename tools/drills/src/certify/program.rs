@@ -5,6 +5,7 @@
 
 use crate::session::joined;
 use anyhow::{Context, Result};
+use gavel_types::VenueFingerprint;
 use std::ffi::OsString;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::SocketAddr;
@@ -25,10 +26,19 @@ pub(super) struct Program {
 }
 
 impl Program {
-    pub(super) fn start(line: &[OsString], addrs: &[SocketAddr], key: &Path) -> Result<Self> {
+    pub(super) fn start(
+        line: &[OsString],
+        addrs: &[SocketAddr],
+        key: &Path,
+        venue: Option<VenueFingerprint>,
+    ) -> Result<Self> {
         let (name, args) = line.split_first().context("no program is named")?;
         let mut command = Command::new(name);
         command.args(args).env("GAVEL_CONNECT", joined(addrs)).env("GAVEL_KEY", key);
+        match venue {
+            Some(venue) => command.env("GAVEL_FINGERPRINT", venue.to_string()),
+            None => command.env_remove("GAVEL_FINGERPRINT"),
+        };
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child =
             command.spawn().with_context(|| format!("cannot run {}", name.display()))?;

@@ -5,6 +5,7 @@
 //! as on a TCP connection. A node's referral to another node names that node's proxy.
 //! Limits: [`LINKS_MAX`] connections, each with two threads.
 
+use super::socket::{Identity, Socket};
 use super::traffic::{Kind, Logon, Traffic};
 use crate::pause::pause;
 use anyhow::Result;
@@ -12,7 +13,7 @@ use gavel_api::lock;
 use gavel_wire::client::{self, ClientMessage};
 use gavel_wire::frame::{self, Frame, PREAMBLE_BYTES, SCHEMA_VERSION};
 use std::collections::BTreeMap;
-use std::io::{self, Read, Write};
+use std::io::{self, ErrorKind};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -20,6 +21,8 @@ use std::time::Duration;
 /// Further connections are closed at once.
 const LINKS_MAX: usize = 64;
 const READ_BYTES: usize = 4_096;
+/// The first byte of a handshake in TLS.
+const HANDSHAKE: u8 = 0x16;
 /// Offsets in a frame, as the schema gives them.
 const BLOCK_LENGTH_AT: usize = 6;
 const PRIMARY_PORT_AT: usize = PREAMBLE_BYTES + 32;
@@ -42,8 +45,8 @@ pub(super) enum Alteration {
 
 /// One connection of the program, and the proxy's connection to the node.
 struct Link {
-    client: TcpStream,
-    node: TcpStream,
+    client: Arc<Socket>,
+    node: Arc<Socket>,
     logon: Option<Logon>,
     loses_requests: bool,
     loses_reports: bool,
@@ -53,6 +56,8 @@ struct Link {
 
 #[derive(Default)]
 struct State {
+    /// Set if all connections use TLS.
+    identity: Option<Identity>,
     traffic: Traffic,
     links: BTreeMap<u64, Link>,
     next_link: u64,
@@ -72,8 +77,9 @@ pub(super) struct Proxy {
 }
 
 impl Proxy {
-    pub(super) fn start(nodes: &[SocketAddr]) -> Result<Self> {
+    pub(super) fn start(nodes: &[SocketAddr], identity: Option<&Identity>) -> Result<Self> {
         let state = Shared::default();
+        lock(&state).identity = identity.cloned();
         let mut addrs = Vec::new();
         for &node in nodes {
             let listener = TcpListener::bind((node.ip(), 0))?;
@@ -131,13 +137,8 @@ impl Proxy {
     /// Closes the program's connections. Where requests are lost, the node does not notice that
     /// before it has refused one logon as AlreadyEstablished.
     pub(super) fn disconnect(&self) {
-        lock(&self.state).links.values().for_each(|link| close(&link.client));
+        lock(&self.state).links.values().for_each(|link| link.client.shut_down(Shutdown::Both));
     }
-}
-
-fn close(socket: &TcpStream) {
-    // The other side may have closed it already.
-    let _ = socket.shutdown(Shutdown::Both);
 }
 
 fn link(client: TcpStream, node: SocketAddr, shared: &Shared) -> io::Result<()> {
@@ -145,12 +146,11 @@ fn link(client: TcpStream, node: SocketAddr, shared: &Shared) -> io::Result<()> 
     if state.refuses_connections || state.links.len() == LINKS_MAX {
         return Ok(());
     }
-    let node = TcpStream::connect(node)?;
-    client.set_nodelay(true)?;
-    node.set_nodelay(true)?;
+    let node = Arc::new(Socket::of_node(TcpStream::connect(node)?, state.identity.as_ref())?);
+    let client = Arc::new(Socket::of_program(client, state.identity.as_ref())?);
     let id = state.next_link;
-    let requests = Pump::new(shared, id, Direction::Requests, [&client, &node])?;
-    let reports = Pump::new(shared, id, Direction::Reports, [&node, &client])?;
+    let requests = Pump::new(shared, id, Direction::Requests, [&client, &node]);
+    let reports = Pump::new(shared, id, Direction::Reports, [&node, &client]);
     let link = Link {
         client,
         node,
@@ -178,37 +178,46 @@ struct Pump {
     state: Shared,
     link: u64,
     direction: Direction,
-    from: TcpStream,
-    to: TcpStream,
+    from: Arc<Socket>,
+    to: Arc<Socket>,
 }
 
 impl Pump {
-    fn new(
-        state: &Shared,
-        link: u64,
-        direction: Direction,
-        [from, to]: [&TcpStream; 2],
-    ) -> io::Result<Self> {
-        let state = Arc::clone(state);
-        Ok(Self { state, link, direction, from: from.try_clone()?, to: to.try_clone()? })
+    fn new(state: &Shared, link: u64, direction: Direction, ends: [&Arc<Socket>; 2]) -> Self {
+        let [from, to] = ends.map(Arc::clone);
+        Self { state: Arc::clone(state), link, direction, from, to }
     }
 
-    fn run(mut self) {
-        let mut unread = Vec::new();
-        let mut chunk = [0; READ_BYTES];
-        while let Ok(count @ 1..) = self.from.read(&mut chunk) {
-            unread.extend(&chunk[..count]);
-            if let Err(fault) = self.forward(&mut unread) {
-                let what = format!("the connection carried an invalid frame: {fault}");
-                lock(&self.state).traffic.note_breach(what);
-                break;
-            }
+    fn run(self) {
+        if let Some(what) = self.copy() {
+            lock(&self.state).traffic.note_breach(what);
         }
         self.end();
     }
 
+    /// Copies until the stream ends. Returns how it has broken the protocol, if it has.
+    fn copy(&self) -> Option<String> {
+        let mut unread = Vec::new();
+        let mut chunk = [0; READ_BYTES];
+        loop {
+            match self.from.read(&mut chunk) {
+                Ok(count @ 1..) => unread.extend(&chunk[..count]),
+                Err(error) if error.kind() == ErrorKind::InvalidData => {
+                    return Some(format!("the program's TLS has failed, or it used none: {error}"));
+                }
+                Ok(0) | Err(_) => return None,
+            }
+            if let Err(fault) = self.forward(&mut unread) {
+                return Some(match unread[0] {
+                    HANDSHAKE => "the program uses TLS: certify it with --tls".into(),
+                    _ => format!("the connection carried an invalid frame: {fault}"),
+                });
+            }
+        }
+    }
+
     /// Takes the whole frames out of `unread`, and sends on those that are not lost.
-    fn forward(&mut self, unread: &mut Vec<u8>) -> Result<(), frame::FrameFault> {
+    fn forward(&self, unread: &mut Vec<u8>) -> Result<(), frame::FrameFault> {
         let split = match self.direction {
             Direction::Requests => frame::split,
             Direction::Reports => frame::split_server,
@@ -247,7 +256,7 @@ impl Pump {
         };
         *is_open = false;
         if !is_lost {
-            let _ = self.to.shutdown(Shutdown::Write);
+            self.to.shut_down(Shutdown::Write);
         }
         if !link.is_client_open && !link.is_node_open {
             state.links.remove(&self.link);
@@ -278,7 +287,7 @@ impl State {
             }
             Kind::AlreadyEstablished => {
                 let abandoned = self.links.values().filter(|it| !it.is_client_open);
-                abandoned.for_each(|link| close(&link.node));
+                abandoned.for_each(|link| link.node.shut_down(Shutdown::Both));
             }
             Kind::KeepaliveTimeout => self.traffic.timeouts += 1,
             Kind::Other => {}

@@ -27,6 +27,9 @@ const NODES: u8 = 3;
 /// How long the venue may take to elect a leader, or to do what its operator asks.
 const RECOVERY: Wait = Wait { within: Duration::from_secs(60), every: Duration::from_millis(20) };
 
+/// The first node's identity, which the other nodes fetch if they lack it.
+const FIRST_IDENTITY: &str = "node-1/identity.pem";
+
 /// Limits that make a node start quickly.
 const SMALL_NODE: &str = "
 orders.connections_max = 256
@@ -81,11 +84,18 @@ impl Venue {
         fs::write(venue.key_file(), key_text)?;
         venue.leader()?;
         venue.operate("venue apply venue.toml")?;
+        // No backup holds the identity, so an operator keeps a copy.
+        let identity = venue.cluster.dir().join(FIRST_IDENTITY);
+        RECOVERY.find("an identity", || Ok(fs::copy(&identity, venue.identity_file()).ok()))?;
         Ok(venue)
     }
 
     pub(super) fn key_file(&self) -> PathBuf {
         self.cluster.dir().join("firm.key")
+    }
+
+    pub(super) fn identity_file(&self) -> PathBuf {
+        self.cluster.dir().join("identity.pem")
     }
 
     /// The nodes' order addresses.
@@ -144,6 +154,7 @@ impl Venue {
     /// If the restore fails.
     pub fn restore(&mut self, name: &str) -> Result<()> {
         self.operate(&format!("data restore {name} node-1 --as-venue"))?;
+        fs::copy(self.identity_file(), self.cluster.dir().join(FIRST_IDENTITY))?;
         self.addrs().into_iter().try_for_each(|addr| self.cluster.restart(addr))?;
         self.leader().map(drop)
     }
