@@ -3,6 +3,7 @@
 gavel lab certify -- python tools/python/examples/certify.py
 """
 
+import dataclasses
 import os
 import sys
 import threading
@@ -76,6 +77,10 @@ def main() -> None:
     reader = threading.Thread(target=read_commands, daemon=True)
     reader.start()
     options = gavel.Options(key=gavel.Key.read(os.environ["GAVEL_KEY"]), keepalive_s=0.5)
+    if venue := os.environ.get("GAVEL_FINGERPRINT"):
+        options = dataclasses.replace(
+            options, encryption=gavel.Encryption.ALWAYS, fingerprints=venue
+        )
     with gavel.Client(os.environ["GAVEL_CONNECT"], options) as client:
         say("ready")
         while reader.is_alive() or commands:

@@ -1,6 +1,7 @@
 """Real nodes and clusters on loopback, from the programs in the folder GAVEL_BINARIES."""
 
 import http.client
+import json
 import os
 import signal
 import subprocess
@@ -66,6 +67,13 @@ def node(folder: Path, config: str = "", listen: str = "127.0.0.1:0") -> Iterato
     words = ["--config", folder / "node.toml", "--data", folder / "data", "--listen", listen]
     with _running(folder, "gaveld", *words, "--admin", "127.0.0.1:0") as ready:
         yield ready.strip()
+
+
+def fingerprint(data: Path) -> str:
+    """The fingerprint of the single node that runs in this data directory."""
+    return str(
+        json.loads(run("gavel", "status", "--json", "--admin", data))["order_port"]["fingerprint"]
+    )
 
 
 class Cluster:

@@ -50,6 +50,7 @@ from gavel.orders import (
     replace,
     status,
 )
+from gavel.trust import Encryption
 
 __all__ = [
     "AckRule",
@@ -63,6 +64,7 @@ __all__ = [
     "Checkpoint",
     "Client",
     "Disconnected",
+    "Encryption",
     "Established",
     "Event",
     "ExecutionReportFundedTrade",

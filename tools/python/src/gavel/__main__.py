@@ -96,12 +96,37 @@ def main() -> int:
     parser.add_argument(
         "--wait", metavar="SECONDS", type=float, default=5, help="how long to try to connect"
     )
+    kinds = gavel.Encryption
+    encryption = parser.add_mutually_exclusive_group()
+    for flag, kind, text in [
+        ("--tls", kinds.ALWAYS, "use TLS on loopback too"),
+        (
+            "--plaintext",
+            kinds.PLAINTEXT,
+            "use no TLS; from another host, the key must be allowed to",
+        ),
+    ]:
+        encryption.add_argument(
+            flag, dest="encryption", action="store_const", const=kind, help=text
+        )
+    parser.add_argument(
+        "--fingerprint",
+        metavar="HEX[,...]",
+        default=(),
+        help="the venue's; default: that in the file KEY.venue, or else the first, written there",
+    )
     arguments = parser.parse_args()
     try:
         key = gavel.Key.read(arguments.key) if arguments.key else None
-        options = gavel.Options(key=key, connect_timeout_s=arguments.wait)
+        options = gavel.Options(
+            key=key,
+            encryption=arguments.encryption or kinds.BEYOND_LOOPBACK,
+            fingerprints=arguments.fingerprint,
+            connect_timeout_s=arguments.wait,
+        )
         with gavel.Client(arguments.addresses, options) as client:
-            print(f"connected to {client.address}")
+            venue = f" in TLS, fingerprint {client.fingerprint}" if client.fingerprint else ""
+            print(f"connected to {client.address}{venue}")
             trade(client, arguments.instrument)
     except (NoTradeError, gavel.RejectedError) as error:
         print(f"gavel: {error}", file=sys.stderr)

@@ -3,11 +3,13 @@
 import math
 import struct
 import uuid
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from gavel.key import Key
 from gavel.messages import AckRule, CancelOnDisconnectType, Report
+from gavel.trust import Encryption, parse_fingerprint
 
 _CHECKPOINT = struct.Struct("<4Q")
 
@@ -56,6 +58,11 @@ class Options:
     cancel_only: bool = False
     # The key to sign on with, in a venue that has keys.
     key: Key | None = None
+    # When the client uses TLS.
+    encryption: Encryption = Encryption.BEYOND_LOOPBACK
+    # The venues that are trusted in TLS, as a list or with commas between them. By default they are
+    # those in the file KEY.venue beside the key, or else the first, which is then written there.
+    fingerprints: Sequence[str] = ()
     # The acknowledgement rule for this session's reports, if stricter than the cluster's. Only
     # with MEMORY does the session get reports of orders that are on no disk yet.
     ack: AckRule | None = None
@@ -96,12 +103,18 @@ class Options:
             ("session", uuid.UUID),
             ("resume", Checkpoint),
             ("key", Key),
+            ("encryption", Encryption),
             ("ack", AckRule),
             ("cancel_on_disconnect", CancelOnDisconnectType),
         ]:
             value = getattr(self, name)
             if value is not None and not isinstance(value, kind):
                 raise TypeError(f"{name} must be a {kind.__name__}, not a {type(value).__name__}")
+        given = self.fingerprints
+        texts = given.split(",") if isinstance(given, str) else given
+        object.__setattr__(self, "fingerprints", tuple(parse_fingerprint(it).hex() for it in texts))
+        if self.fingerprints and self.encryption is Encryption.PLAINTEXT:
+            raise ValueError("plain text cannot check fingerprints: leave out one of the two")
         if self.resume and not self.session:
             raise ValueError("resume needs the session that the checkpoint was taken from")
         if self.cancel_only and self.session:

@@ -71,6 +71,12 @@ class Desk:
             return self._connector.address
 
     @property
+    def fingerprint(self) -> str | None:
+        """The fingerprint of the venue at `address`; None in plain text and between connections."""
+        with self._driver.lock:
+            return (self._connector.address and self._session.venue.hex()) or None
+
+    @property
     def unanswered(self) -> tuple[Request, ...]:
         """The requests that wait for their answers, oldest first."""
         with self._driver.lock:

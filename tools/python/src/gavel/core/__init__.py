@@ -9,6 +9,7 @@
 | `answers` | which report answers which request |
 | `catalog` | the instruments, and each order's time in force |
 | `history` | the newest reports, and which of them a rollback has lost |
+| `tls` | one connection's records, and the check of the venue's fingerprint |
 | `ending` | why a connection ends |
 | `link` | what the owner of the sockets is told to do |
 

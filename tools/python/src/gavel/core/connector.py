@@ -19,7 +19,9 @@ from gavel.core.ending import Ending, Next
 from gavel.core.link import CLOSED, Exit, Leaving, Link, Machine, Now
 from gavel.core.route import Node, Route
 from gavel.core.session import REPLACED, TERMS_PER_GENERATION, Inquiry, Session, State
+from gavel.core.tls import NO_TLS, Tls
 from gavel.events import Disconnected
+from gavel.trust import Trust
 
 # The silence before the first probe, in seconds. A working node answers far sooner.
 QUIET_S = 0.03
@@ -43,6 +45,13 @@ class _Connection:
     is_open: bool = False
     unread: bytearray = field(default_factory=bytearray)
     inquiry: Inquiry | None = None
+    tls: Tls | None = None
+    # True while the first byte of the first frame has been sent, and its rest has not.
+    is_byte_ahead: bool = False
+
+    @property
+    def venue(self) -> bytes:
+        return self.tls.venue if self.tls else b""
 
 
 class Connector(Machine):
@@ -52,6 +61,7 @@ class Connector(Machine):
         super().__init__()
         self.session = Session(session_id, options)
         self._options = options
+        self._trust = Trust(options.fingerprints, options.key)
         self._route = Route(addresses, options.follow, session_id.int)
         self._main: _Connection | None = None
         self._probe: _Connection | None = None
@@ -110,6 +120,7 @@ class Connector(Machine):
         for connection in (self._main, self._probe):
             if connection and connection.link is link:
                 connection.is_open, connection.node.peer = True, peer
+                self._greet(connection, peer)
         if self._main and self._main.link is link:
             self.session.on_connected(now, link.address)
         elif self._probe and self._probe.link is link:
@@ -117,18 +128,41 @@ class Connector(Machine):
             if not self._options.key:
                 self._inquire(now, self._probe, bytes(32))
 
+    def _greet(self, connection: _Connection, peer: Address) -> None:
+        """Sends the first byte, which tells the node whether its Challenge goes into TLS."""
+        if self._options.encryption.applies_to(peer.host):
+            connection.tls = Tls(self._trust)
+            self._send(connection, b"")
+        elif self._options.key:
+            # Every frame begins with this byte.
+            self.send(connection.link, b"\0")
+            connection.is_byte_ahead = True
+
+    def _send(self, connection: _Connection, frames: bytes) -> None:
+        if connection.tls:
+            frames = connection.tls.seal(frames)
+        elif connection.is_byte_ahead:
+            frames, connection.is_byte_ahead = frames[1:], False
+        if frames:
+            self.send(connection.link, frames)
+
+    def _receive(self, connection: _Connection, received: bytes) -> None:
+        if connection.tls:
+            received = connection.tls.open(received)
+            self._send(connection, b"")
+        connection.unread += received
+
     def on_bytes(self, now: Now, link: Link, received: bytes) -> None:
         if self._main and self._main.link is link:
-            self._main.unread += received
             self._silent_since = math.inf
-            self._read(now, self._main)
+            self._read(now, self._main, received)
         elif self._probe and self._probe.link is link:
-            self._probe.unread += received
-            self._read_probe(now, self._probe)
+            self._read_probe(now, self._probe, received)
 
     def on_lost(self, now: Now, link: Link, reason: str) -> None:
         if self._main and self._main.link is link:
-            self._lose(now, Ending(reason))
+            tls = self._main.tls
+            self._lose(now, Ending(NO_TLS if tls and tls.is_unanswered else reason))
         elif self._probe and self._probe.link is link:
             self._probe_later(now)
 
@@ -180,17 +214,23 @@ class Connector(Machine):
 
     def _flush(self, main: _Connection) -> None:
         if self.session.out:
-            self.send(main.link, bytes(self.session.out))
+            self._send(main, bytes(self.session.out))
             self.session.out.clear()
 
-    def _read(self, now: Now, main: _Connection, first: Message | None = None) -> None:
+    def _read(
+        self, now: Now, main: _Connection, received: bytes, first: Message | None = None
+    ) -> None:
         try:
+            self._receive(main, received)
+            self.session.venue = main.venue
             while message := first or m.SCHEMA.take(main.unread):
                 first = None
                 self.session.on_message(now, message)
                 if self._served_since is None and self.session.state is State.ESTABLISHED:
                     self._served_since = now.mono
                     self._failures.clear()
+                    if main.tls:
+                        main.tls.on_established()
         except DecodeError as error:
             reason = f"this is not the order port of a Gavel node: {error}"
             self._lose(now, Ending(reason, farewell=m.TerminationCode.UNRECOGNIZED))
@@ -208,9 +248,8 @@ class Connector(Machine):
             self._stop(CLOSED)
             return
         if ending.farewell and main.is_open:
-            self.send(
-                main.link, m.SCHEMA.frame(m.Terminate(session_id=session.id, code=ending.farewell))
-            )
+            farewell = m.Terminate(session_id=session.id, code=ending.farewell)
+            self._send(main, m.SCHEMA.frame(farewell))
         self.hang_up(main.link)
         self._main, session.state, self._silent_since = None, State.OFFLINE, math.inf
         is_newly_replaced = ending.reason == REPLACED and REPLACED not in self._failures.values()
@@ -243,7 +282,7 @@ class Connector(Machine):
         self._main, self._probe, self._route.named = probe, None, None
         probe.node.asked += 1
         self.session.on_connected(now, probe.node.address, probe.inquiry)
-        self._read(now, probe, answer)
+        self._read(now, probe, b"", answer)
 
     def _step_probe(self, now: Now, main: _Connection) -> float:
         if len(self._route.nodes) == 1 or not self.session.awaits_answer:
@@ -264,15 +303,16 @@ class Connector(Machine):
         return self._probe.due if self._probe else self._probe_at
 
     def _inquire(self, now: Now, probe: _Connection, nonce: bytes) -> None:
-        probe.inquiry, frames = self.session.inquire(now, nonce)
-        self.send(probe.link, frames)
+        probe.inquiry, frames = self.session.inquire(now, nonce, probe.venue)
+        self._send(probe, frames)
 
-    def _read_probe(self, now: Now, probe: _Connection) -> None:
+    def _read_probe(self, now: Now, probe: _Connection, received: bytes) -> None:
         try:
+            self._receive(probe, received)
             while isinstance(answer := m.SCHEMA.take(probe.unread), m.Challenge):
                 if self._options.key and not probe.inquiry:
                     self._inquire(now, probe, answer.nonce)
-        except DecodeError:
+        except (DecodeError, Ending):
             self._probe_later(now)
             return
         match answer:

@@ -45,7 +45,10 @@ REPLACED = (
 _FATAL_CODES = (m.TerminationCode.UNRECOGNIZED, m.TerminationCode.INVALID_STATE)
 _EXPIRED = "the venue has forgotten the session, which had no live order: begin a new one"
 _ADVICE = {
-    "CREDENTIALS": ". Give a key that the venue knows, and that may open this session",
+    "CREDENTIALS": (
+        ". Give a key that the venue knows, and that may open this session."
+        " From another host, a key needs TLS unless the operator allows it plain text"
+    ),
     "KEEPALIVE_INTERVAL": ". Choose a keepalive_s within the venue's bounds",
     "COD_TIMEOUT_WINDOW": ". Choose a shorter cancel_window_s",
     "NO_ROOM": (
@@ -88,6 +91,8 @@ class Session:
         self.id = session_id
         self.options = options
         self.state = State.OFFLINE
+        # The fingerprint that the connection has shown, for the logon to sign; empty in plain text.
+        self.venue = b""
         # Outputs for the caller: bytes to send, events, and requests whose answer came or was lost.
         self.out = bytearray()
         self.events: deque[Event] = deque()
@@ -231,12 +236,17 @@ class Session:
         else:
             self._establish(now)
 
-    def _credentials(self, now: Now, nonce: bytes, template: int) -> tuple[bytes, bytes]:
-        key = self.options.key
-        return (key.public, key.sign(nonce, self.id, now.utc_ns, template)) if key else (b"", b"")
+    def _credentials(
+        self, now: Now, nonce: bytes, venue: bytes, template: int
+    ) -> tuple[bytes, bytes]:
+        if key := self.options.key:
+            return key.public, key.sign(nonce, self.id, now.utc_ns, template, venue)
+        return b"", b""
 
     def _negotiate(self, now: Now) -> None:
-        public_key, signature = self._credentials(now, self._nonce, m.Negotiate.TEMPLATE)
+        public_key, signature = self._credentials(
+            now, self._nonce, self.venue, m.Negotiate.TEMPLATE
+        )
         negotiate = m.Negotiate(
             session_id=self.id,
             timestamp=now.utc_ns,
@@ -253,9 +263,9 @@ class Session:
         oldest = self.pending[0].seq if self.pending else self.next_seq
         return 1 if self._must_renumber else oldest, self.inflow.last
 
-    def inquire(self, now: Now, nonce: bytes) -> tuple[Inquiry, bytes]:
+    def inquire(self, now: Now, nonce: bytes, venue: bytes = b"") -> tuple[Inquiry, bytes]:
         """An Establish for the session as it stands, and the bytes to send for it."""
-        public_key, signature = self._credentials(now, nonce, m.Establish.TEMPLATE)
+        public_key, signature = self._credentials(now, nonce, venue, m.Establish.TEMPLATE)
         next_seq, last = self._opening()
         establish = m.Establish(
             session_id=self.id,
@@ -282,7 +292,7 @@ class Session:
         return (said.next_seq_no, last) == self._opening()
 
     def _establish(self, now: Now) -> None:
-        inquiry, frames = self.inquire(now, self._nonce)
+        inquiry, frames = self.inquire(now, self._nonce, self.venue)
         self.out += frames
         self._await_establishment(now, inquiry.establish)
 
@@ -319,8 +329,8 @@ class Session:
             case State.UNCHALLENGED, m.Challenge(nonce=nonce):
                 self._nonce = nonce
                 self._open(now)
-            case _, m.Challenge() if not self.options.key:
-                pass
+            case _, m.Challenge():
+                pass  # The client has no key, or the node has repeated its Challenge.
             case State.NEGOTIATING, (m.NegotiationResponse() | m.NegotiationReject()) as answer:
                 self._check_echo(answer.session_id, answer.request_timestamp)
                 is_known = m.NegotiationRejectCode.DUPLICATE_ID
