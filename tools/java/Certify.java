@@ -11,7 +11,9 @@ import java.util.Scanner;
  * reports, as the manual's page "Certifying a client" describes.
  *
  * <p>GAVEL_CONNECT has the addresses of the nodes. GAVEL_KEY has the path of the key file, and is
- * not set for a venue without keys.
+ * not set for a venue without keys. GAVEL_FINGERPRINT may have the venue's fingerprints, with
+ * commas between them. GAVEL_ENCRYPTION may be ALWAYS, PLAINTEXT or BEYOND_LOOPBACK. By default it
+ * is ALWAYS with a fingerprint, and BEYOND_LOOPBACK without.
  */
 public final class Certify implements Application {
     private static final int SECURITY_ID = 1;
@@ -29,7 +31,8 @@ public final class Certify implements Application {
         }
         String keyFile = System.getenv("GAVEL_KEY");
         Key key = keyFile == null ? null : Key.read(Path.of(keyFile));
-        Session session = new Session(parseAddresses(addresses), key, new Certify());
+        Trust trust = trust(keyFile);
+        Session session = new Session(parseAddresses(addresses), key, trust, new Certify());
         Thread reader = new Thread(() -> readCommands(session));
         reader.setDaemon(true);
         reader.setUncaughtExceptionHandler((thread, e) -> fail("a command is wrong: " + e));
@@ -121,6 +124,15 @@ public final class Certify implements Application {
             case "sell" -> Schema.Side.SELL;
             default -> throw new IllegalArgumentException(word + " is neither buy nor sell");
         };
+    }
+
+    private static Trust trust(String keyFile) throws IOException {
+        String venues = System.getenv("GAVEL_FINGERPRINT");
+        String usual = venues == null ? "BEYOND_LOOPBACK" : "ALWAYS";
+        return new Trust(
+                Trust.Encryption.valueOf(System.getenv().getOrDefault("GAVEL_ENCRYPTION", usual)),
+                venues == null ? List.of() : List.of(venues.split(",")),
+                keyFile == null ? null : Path.of(keyFile));
     }
 
     private static List<InetSocketAddress> parseAddresses(String text) {

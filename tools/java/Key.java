@@ -46,11 +46,11 @@ final class Key {
         return Arrays.copyOfRange(encoded, encoded.length - PUBLIC_KEY_LENGTH, encoded.length);
     }
 
-    /** Signs one Negotiate or Establish for the connection whose Challenge had this nonce. */
-    byte[] sign(byte[] nonce, byte[] sessionId, long timestamp, int templateId) {
+    /** Signs one Negotiate or Establish for the connection that gave this challenge. */
+    byte[] sign(Challenge challenge, byte[] sessionId, long timestamp, int templateId) {
         ByteBuffer signed = ByteBuffer.allocate(SIGNED_LENGTH).order(ByteOrder.LITTLE_ENDIAN);
         signed.put(PREFIX);
-        signed.put(nonce);
+        signed.put(challenge.nonce());
         signed.put(sessionId);
         signed.putLong(timestamp);
         signed.putShort((short) templateId);
@@ -58,6 +58,7 @@ final class Key {
             Signature signature = Signature.getInstance(ALGORITHM);
             signature.initSign(pair.getPrivate());
             signature.update(signed.array());
+            signature.update(challenge.fingerprint());
             return signature.sign();
         } catch (GeneralSecurityException e) {
             throw new IllegalStateException("the key cannot sign", e);

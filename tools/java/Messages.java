@@ -5,8 +5,8 @@ import java.time.temporal.ChronoUnit;
 final class Messages {
     private Messages() {}
 
-    /** In a venue without keys, the key and the nonce are null. */
-    static Frame negotiate(byte[] sessionId, Key key, byte[] nonce) {
+    /** In a venue without keys, the key and the challenge are null. */
+    static Frame negotiate(byte[] sessionId, Key key, Challenge challenge) {
         long timestamp = now();
         Frame frame = Frame.of(Schema.Negotiate.ID, Schema.Negotiate.BLOCK_LENGTH);
         Block block = frame.block();
@@ -14,16 +14,16 @@ final class Messages {
         block.putUint64(Schema.Negotiate.TIMESTAMP, timestamp);
         block.putUint8(Schema.Negotiate.CLIENT_FLOW, Schema.FlowType.IDEMPOTENT);
         if (key != null) {
-            byte[] signature = key.sign(nonce, sessionId, timestamp, Schema.Negotiate.ID);
+            byte[] signature = key.sign(challenge, sessionId, timestamp, Schema.Negotiate.ID);
             block.putBytes(Schema.Negotiate.PUBLIC_KEY, key.publicKey());
             block.putBytes(Schema.Negotiate.SIGNATURE, signature);
         }
         return frame;
     }
 
-    /** In a venue without keys, the key and the nonce are null. */
-    static Frame establish(
-            byte[] sessionId, Key key, byte[] nonce, int keepaliveMs, long next, ReportId last) {
+    /** In a venue without keys, the key and the challenge are null. */
+    static Frame establish(byte[] sessionId, Key key, Challenge challenge, int keepaliveMs,
+            long next, ReportId last) {
         long timestamp = now();
         Frame frame = Frame.of(Schema.Establish.ID, Schema.Establish.BLOCK_LENGTH);
         Block block = frame.block();
@@ -35,7 +35,7 @@ final class Messages {
         block.putUint64(Schema.Establish.LAST_INDEX, last.logIndex());
         block.putUint64(Schema.Establish.LAST_SEQ_NUM, last.seqNum());
         if (key != null) {
-            byte[] signature = key.sign(nonce, sessionId, timestamp, Schema.Establish.ID);
+            byte[] signature = key.sign(challenge, sessionId, timestamp, Schema.Establish.ID);
             block.putBytes(Schema.Establish.PUBLIC_KEY, key.publicKey());
             block.putBytes(Schema.Establish.SIGNATURE, signature);
         }

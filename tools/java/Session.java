@@ -26,6 +26,7 @@ final class Session {
 
     private final List<InetSocketAddress> nodes;
     private final Key key;
+    private final Trust trust;
     private final Application application;
 
     // Other threads reach the session only through these fields.
@@ -52,9 +53,11 @@ final class Session {
     private long retransmissionEnd;
 
     /** The key is null in a venue without keys. */
-    Session(List<InetSocketAddress> nodes, Key key, Application application) throws IOException {
+    Session(List<InetSocketAddress> nodes, Key key, Trust trust, Application application)
+            throws IOException {
         this.nodes = List.copyOf(nodes);
         this.key = key;
+        this.trust = trust;
         this.application = application;
         this.selector = Selector.open();
     }
@@ -75,7 +78,7 @@ final class Session {
     void run() throws SessionException, InterruptedException {
         while (true) {
             for (InetSocketAddress node : nodes) {
-                try (Connection opened = Connection.open(node, selector)) {
+                try (Connection opened = Connection.open(node, trust, selector)) {
                     connection = opened;
                     logOn();
                     exchangeMessages();
@@ -91,16 +94,18 @@ final class Session {
     }
 
     private void logOn() throws IOException, SessionException, InterruptedException {
-        byte[] nonce = null;
+        connection.greet(STEP_TIMEOUT_MS);
+        Challenge challenge = null;
         if (key != null) {
-            Block challenge = await(Schema.Challenge.ID).block();
-            nonce = challenge.getBytes(Schema.Challenge.NONCE, Schema.Challenge.NONCE_LENGTH);
+            Block block = await(Schema.Challenge.ID).block();
+            byte[] nonce = block.getBytes(Schema.Challenge.NONCE, Schema.Challenge.NONCE_LENGTH);
+            challenge = new Challenge(nonce, connection.fingerprint());
         }
         if (!isKnown) {
-            negotiate(nonce);
+            negotiate(challenge);
         }
         connection.send(Messages.establish(
-                sessionId, key, nonce, KEEPALIVE_MS, oldestPending(), lastReceived()));
+                sessionId, key, challenge, KEEPALIVE_MS, oldestPending(), lastReceived()));
         Frame answer = await(Schema.EstablishmentAck.ID, Schema.EstablishmentReject.ID);
         List<Block> termRuns = answer.group();
         checkTerm(termRuns);
@@ -109,11 +114,14 @@ final class Session {
             onEstablishmentReject(code, answer.block(), termRuns);
             throw new IOException("the node sent EstablishmentReject with the code " + code);
         }
+        if (connection.fingerprint().length > 0) {
+            trust.remember(connection.fingerprint());
+        }
         onEstablishmentAck(answer.block());
     }
 
-    private void negotiate(byte[] nonce) throws IOException, SessionException {
-        connection.send(Messages.negotiate(sessionId, key, nonce));
+    private void negotiate(Challenge challenge) throws IOException, SessionException {
+        connection.send(Messages.negotiate(sessionId, key, challenge));
         Frame answer = await(Schema.NegotiationResponse.ID, Schema.NegotiationReject.ID);
         if (answer.templateId() == Schema.NegotiationReject.ID) {
             int code = answer.block().getUint8(Schema.NegotiationReject.CODE);

@@ -1,6 +1,10 @@
-/** The venue has refused the client, and reconnecting would not help. */
+/** The client cannot go on, and reconnecting would not help. */
 final class SessionException extends Exception {
     private static final long serialVersionUID = 1;
+
+    SessionException(String reason) {
+        super(reason);
+    }
 
     SessionException(String messageName, int code) {
         super("the node sent " + messageName + " with the code " + code);
