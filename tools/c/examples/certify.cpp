@@ -100,6 +100,10 @@ void run() {
     config.keepalive_ms = KEEPALIVE_MS;
     // The certification expects an answer to every request.
     config.flags = GAVEL_CONFIG_SEND_CANCELLED_ORDERS;
+    config.fingerprints = std::getenv("GAVEL_FINGERPRINT");
+    if (config.fingerprints != nullptr) {
+        config.flags |= GAVEL_CONFIG_ALWAYS_TLS;
+    }
     gavel::Client client(config);
     bool is_ready = false;
     std::string input;

@@ -496,6 +496,12 @@
 // The venue cancels the session's orders when the client is closed.
 #define GAVEL_CONFIG_CANCEL_ON_CLOSE 16
 
+// Uses TLS with loopback too, as at the end of a tunnel. By default only other addresses get TLS.
+#define GAVEL_CONFIG_ALWAYS_TLS 32
+
+// Never uses TLS. From another host, the venue's operator must have allowed the key plain text.
+#define GAVEL_CONFIG_PLAINTEXT 64
+
 // The decimals of a price.
 #define GAVEL_PRICE_DECIMALS 9
 
@@ -687,7 +693,7 @@
 #define GAVEL_QUOTE_CL_ORD_ID_FIRST 5860677712288415744
 
 // The version of this interface. It rises when a function, a field or a code is added.
-#define GAVEL_API_VERSION 1
+#define GAVEL_API_VERSION 2
 
 // The client of one session.
 typedef struct gavel_client gavel_client;
@@ -737,6 +743,9 @@ typedef struct gavel_config {
     uint32_t acknowledged_max;
     // After an outage, older queued orders are withdrawn, and older replaces become cancels.
     uint64_t order_age_max_ms;
+    // The venues that are trusted in TLS, as "HEX,HEX". By default they are those in the file
+    // KEY.venue beside key_file, or else the first venue, which is then written there.
+    const char *fingerprints;
 } gavel_config;
 
 // A price in units of 10^-9 of the currency. It may be 0 or negative.
@@ -1194,6 +1203,8 @@ typedef struct gavel_state {
     // The venue has confirmed gavel_client_finish.
     uint8_t is_finished;
     uint8_t reserved[5];
+    // The venue's fingerprint, as 64 hex digits; empty in plain text, and without a connection.
+    char fingerprint[72];
 } gavel_state;
 
 // Where one channel of the feed is; `gavel feed show` lists that. Begin with

@@ -65,6 +65,8 @@ pub struct gavel_state {
     /// The venue has confirmed gavel_client_finish.
     pub is_finished: u8,
     pub reserved: [u8; 5],
+    /// The venue's fingerprint, as 64 hex digits; empty in plain text, and without a connection.
+    pub fingerprint: [c_char; 72],
 }
 
 // SAFETY: it begins with its size, and has only integers, without padding.
@@ -210,6 +212,7 @@ pub unsafe extern "C" fn gavel_client_state(
             is_rolled_back: client.is_rolled_back().into(),
             is_finished: client.is_finished().into(),
             reserved: [0; _],
+            fingerprint: client.venue().map_or([0; _], Text::array),
         };
         // SAFETY: the caller passes null or a struct with its size.
         unsafe { pointers::write(state, &now) }

@@ -4,8 +4,8 @@ use crate::client::gavel_checkpoint;
 use crate::pointers::{Versioned, text};
 use crate::status::{GAVEL_API_VERSION, GAVEL_ERROR_ARGUMENT, GAVEL_ERROR_LIBRARY_TOO_OLD};
 use crate::status::{Outcome, fail, invalid, system};
-use gavel_client::{Checkpoint, Client, ClientConfig, Follow, Key};
-use gavel_types::{AckRule, SessionUuid};
+use gavel_client::{Checkpoint, Client, ClientConfig, Encryption, Follow, Key};
+use gavel_types::{AckRule, SessionUuid, VenueFingerprint};
 use std::ffi::c_char;
 use std::io::{ErrorKind, Read};
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -24,8 +24,12 @@ pub const GAVEL_CONFIG_SEND_CANCELLED_ORDERS: u32 = 4;
 pub const GAVEL_CONFIG_CANCEL_ON_DISCONNECT: u32 = 8;
 /// The venue cancels the session's orders when the client is closed.
 pub const GAVEL_CONFIG_CANCEL_ON_CLOSE: u32 = 16;
+/// Uses TLS with loopback too, as at the end of a tunnel. By default only other addresses get TLS.
+pub const GAVEL_CONFIG_ALWAYS_TLS: u32 = 32;
+/// Never uses TLS. From another host, the venue's operator must have allowed the key plain text.
+pub const GAVEL_CONFIG_PLAINTEXT: u32 = 64;
 
-const FLAGS_KNOWN: u32 = 2 * GAVEL_CONFIG_CANCEL_ON_CLOSE - 1;
+const FLAGS_KNOWN: u32 = 2 * GAVEL_CONFIG_PLAINTEXT - 1;
 
 /// How to connect. Begin with GAVEL_CONFIG_INIT; a field that is 0 has its default. The library
 /// keeps none of the pointers.
@@ -63,6 +67,9 @@ pub struct gavel_config {
     pub acknowledged_max: u32,
     /// After an outage, older queued orders are withdrawn, and older replaces become cancels.
     pub order_age_max_ms: u64,
+    /// The venues that are trusted in TLS, as "HEX,HEX". By default they are those in the file
+    /// KEY.venue beside key_file, or else the first venue, which is then written there.
+    pub fingerprints: *const c_char,
 }
 
 // SAFETY: it begins with its size, and has only integers and raw pointers, without padding.
@@ -79,10 +86,6 @@ impl gavel_config {
             return Err(invalid("flags", self.flags));
         }
         let has = |flag| self.flags & flag != 0;
-        let rule = match u8::try_from(self.ack_rule).ok().and_then(AckRule::from_code) {
-            None if self.ack_rule != 0 => return Err(invalid("ack_rule", self.ack_rule)),
-            rule => rule,
-        };
         // SAFETY: the caller's guarantee.
         let addrs = resolve(unsafe { text(self.addresses, "addresses") }?)?;
         // SAFETY: as above.
@@ -117,9 +120,19 @@ impl gavel_config {
         };
         let follow = if has(GAVEL_CONFIG_FOLLOW_ANY) { Follow::Any } else { Follow::Configured };
         let mut client = Client::connect_following(config, follow).map_err(system)?;
+        // SAFETY: as above.
+        unsafe { self.set_up(&mut client) }?;
+        Ok((client, session))
+    }
+
+    /// Gives a new client the settings that its `ClientConfig` lacks.
+    unsafe fn set_up(&self, client: &mut Client) -> Outcome {
+        let has = |flag| self.flags & flag != 0;
         client.prepare_updates();
-        if let Some(rule) = rule {
-            client.require_ack(rule);
+        match u8::try_from(self.ack_rule).ok().and_then(AckRule::from_code) {
+            Some(rule) => client.require_ack(rule),
+            None if self.ack_rule != 0 => return Err(invalid("ack_rule", self.ack_rule)),
+            None => {}
         }
         if has(GAVEL_CONFIG_ACCEPT_MEMORY) {
             client.accept_memory();
@@ -130,7 +143,25 @@ impl gavel_config {
         if self.order_age_max_ms != 0 {
             client.limit_order_age(Duration::from_millis(self.order_age_max_ms));
         }
-        Ok((client, session))
+        if has(GAVEL_CONFIG_PLAINTEXT) {
+            if has(GAVEL_CONFIG_ALWAYS_TLS) || !self.fingerprints.is_null() {
+                let why =
+                    "GAVEL_CONFIG_PLAINTEXT excludes GAVEL_CONFIG_ALWAYS_TLS and fingerprints";
+                return Err(fail(GAVEL_ERROR_ARGUMENT, why));
+            }
+            client.set_encryption(Encryption::Plaintext);
+        }
+        if has(GAVEL_CONFIG_ALWAYS_TLS) {
+            client.set_encryption(Encryption::Always);
+        }
+        if !self.fingerprints.is_null() {
+            // SAFETY: the caller of `connect` guarantees the pointer.
+            let list = unsafe { text(self.fingerprints, "fingerprints") }?;
+            let venues: Result<Vec<VenueFingerprint>, _> =
+                list.split(',').map(str::parse).collect();
+            client.trust(&venues.map_err(|why| fail(GAVEL_ERROR_ARGUMENT, why))?);
+        }
+        Ok(())
     }
 
     fn session(&self) -> Outcome<SessionUuid> {

@@ -9,7 +9,7 @@ use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The version of this interface. It rises when a function, a field or a code is added.
-pub const GAVEL_API_VERSION: u32 = 1;
+pub const GAVEL_API_VERSION: u32 = 2;
 
 /// GAVEL_OK, or one of the negative GAVEL_ERROR_ codes.
 pub type gavel_status = i32;

@@ -137,9 +137,21 @@ def test_the_feed_gives_orders_trades_and_levels(tmp_path: Path, session: Path) 
         run(session, "feed", cluster.all("order"), *lists)
 
 
+def test_tls_is_used_as_configured_and_only_with_a_trusted_venue(
+    tmp_path: Path, session: Path
+) -> None:
+    key = tmp_path / "desk.key"
+    (tmp_path / "keys.toml").write_text(venues.run("gaveld", "--make-key", key))
+    with venues.node(tmp_path, f'[sessions]\nkeys = "{tmp_path}/keys.toml"\n') as address:
+        fingerprint = venues.fingerprint(tmp_path / "data")
+        run(session, "tls", address, key, fingerprint)
+    assert (tmp_path / "desk.key.venue").read_text().splitlines()[1:] == [fingerprint]
+
+
 def test_the_example_passes_the_certification(tmp_path: Path) -> None:
     program = builds.build(builds.PREFIX / builds.EXAMPLES / "certify.cpp", tmp_path)
     venues.run("gavel", "lab", "certify", "--", program)
+    venues.run("gavel", "lab", "certify", "--tls", "--", program)
 
 
 def fail_primary(cluster: venues.Cluster, trader: Child, how: str) -> None:

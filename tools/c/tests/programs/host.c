@@ -168,6 +168,8 @@ static void bad_configs(void) {
     REFUSED(WITH(addresses, "127.0.0.1:99999"), "HOST:PORT");
     REFUSED(WITH(addresses, "\xff:1"), "UTF-8");
     REFUSED(WITH(flags, 1U << 31), "flags");
+    REFUSED(WITH(flags, GAVEL_CONFIG_PLAINTEXT | GAVEL_CONFIG_ALWAYS_TLS), "excludes");
+    REFUSED(WITH(fingerprints, ""), "64 hex digits");
     REFUSED(WITH(ack_rule, 257), "ack_rule");
     REFUSED(WITH(in_flight_max, UINT32_MAX), "in_flight_max");
     REFUSED(WITH(acknowledged_max, UINT32_MAX), "acknowledged_max");

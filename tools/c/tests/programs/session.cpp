@@ -445,6 +445,35 @@ void quotes(const Arguments &args) {
     expect(client, GAVEL_EVENT_BUSINESS_REJECT);
 }
 
+// Arguments: the addresses, a key file, and the venue's fingerprint.
+void tls(const Arguments &args) {
+    const std::string venue = args[2];
+    const std::string other(venue.size(), '5');
+    const auto fingerprint_after_order = [](const Config &config) {
+        Client client = connect(config);
+        client.submit(Order::limit(1, GVL1, BUY, qty(1), px("1")));
+        expect(client, GAVEL_EVENT_NEW);
+        return std::string(client.state().fingerprint);
+    };
+    Config config(args[0]);
+    config.key_file = args[1];
+    config.flags = GAVEL_CONFIG_PLAINTEXT;
+    CHECK(fingerprint_after_order(config).empty());
+    config.flags = GAVEL_CONFIG_ALWAYS_TLS;
+    const std::string both = other + "," + venue;
+    config.fingerprints = both.c_str();
+    CHECK(fingerprint_after_order(config) == venue);
+
+    config.fingerprints = other.c_str();
+    Client deceived(config);
+    const std::string reason = expect(deceived, GAVEL_EVENT_DISCONNECTED)->body.disconnected.text;
+    CHECK(reason.find(venue + ", which is not the venue's") != std::string::npos);
+    // The header of release 0.5.0 lacks the field, so the library trusts the first venue.
+    config.size = offsetof(gavel_config, fingerprints);
+    config.api_version = 1;
+    CHECK(fingerprint_after_order(config) == venue);
+}
+
 static_assert(sizeof(QuoteEntry) == sizeof(gavel_quote_entry));
 static_assert(sizeof(Price) == sizeof(gavel_price) && sizeof(Order) == sizeof(gavel_order));
 static_assert(sizeof(Client) == sizeof(void *) && sizeof(Event) == sizeof(void *));
@@ -458,10 +487,11 @@ static_assert(Order::market(1, GVL1, BUY, Qty()).at_close().raw.exec_inst ==
 
 int main(int argc, char **argv) {
     const std::map<std::string, void (*)(const Arguments &)> scenarios = {
-        {"changes", changes}, {"kinds", kinds},       {"money", money},     {"resume", resume},
-        {"finish", finish},   {"rollback", rollback}, {"threads", threads}, {"memory", memory},
-        {"feed", feed},       {"outage", outage},     {"hosts", hosts},     {"split", split},
-        {"quotes", quotes}};
+        {"changes", changes}, {"kinds", kinds},   {"money", money},
+        {"resume", resume},   {"finish", finish}, {"rollback", rollback},
+        {"threads", threads}, {"memory", memory}, {"feed", feed},
+        {"outage", outage},   {"hosts", hosts},   {"split", split},
+        {"quotes", quotes},   {"tls", tls}};
     CHECK(argc >= 3);
     scenarios.at(argv[1])(Arguments(argv + 2, argv + argc));
 }
