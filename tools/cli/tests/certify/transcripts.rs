@@ -423,4 +423,8 @@ fn the_test_signature_is_right() {
     assert_eq!(hex(&key.public()), example(&page, "PublicKey"));
     let signed = example_message(&page, "Negotiate").signed_bytes(&unhex(example(&page, "Nonce")));
     assert_eq!(hex(&example_key(&page).sign(&signed).to_bytes()), example(&page, "Signature"));
+    let block = &page[block_after(&page, "Inside TLS, the same Negotiate")];
+    let [fingerprint, signature] = [1, 3].map(|at| block.split_whitespace().nth(at).unwrap());
+    let bound = [signed, unhex(fingerprint)].concat();
+    assert_eq!(hex(&example_key(&page).sign(&bound).to_bytes()), signature);
 }
