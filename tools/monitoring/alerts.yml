@@ -234,6 +234,20 @@ groups:
           summary: "The order archive of {{ $labels.instance }} cannot be written"
           runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelarchivefailing
 
+      - alert: GavelArchiveDiskLow
+        expr: gavel_node_problem{code="archive_disk_low"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of the order archive of {{ $labels.instance }} is filling"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelarchivedisklow
+
+      - alert: GavelArchiveStopsOrders
+        expr: gavel_node_problem{code="archive_stops_orders"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} finds no member that can archive, so new orders are refused"
+          runbook_url: file:///usr/share/doc/gavel/docs/operating/monitoring.md#gavelarchivestopsorders
+
       - alert: GavelArchiveGap
         expr: gavel_node_problem{code="archive_gap"} == 1
         labels: {severity: warning}

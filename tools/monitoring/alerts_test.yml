@@ -417,6 +417,30 @@ tests:
         eval_time: 1m
         exp_samples: [{labels: '{cluster="fires"}', value: 1}]
 
+  - name: GavelArchiveDiskLow
+    interval: 5s
+    input_series:
+      - series: 'gavel_node_problem{job="gavel", cluster="fires", code="archive_disk_low"}'
+        values: 1+0x120
+      - series: 'gavel_node_problem{job="gavel", cluster="quiet", code="archive_failing"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelArchiveDiskLow", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
+  - name: GavelArchiveStopsOrders
+    interval: 5s
+    input_series:
+      - series: 'gavel_node_problem{job="gavel", cluster="fires", code="archive_stops_orders"}'
+        values: 1+0x120
+      - series: 'gavel_node_problem{job="gavel", cluster="quiet", code="archive_failing"}'
+        values: 1+0x120
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="GavelArchiveStopsOrders", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="fires"}', value: 1}]
+
   - name: GavelArchiveGap
     interval: 5s
     input_series:

@@ -1,8 +1,8 @@
 //! The configuration's section `[archive]`: where and when the log is copied to the order archive.
 
-use crate::ConfigError;
 use crate::raw_config::File;
 use crate::validated_config::Check;
+use crate::{ConfigError, Exposure, Guards, Port, Settings};
 use std::path::PathBuf;
 
 /// The validated values of `[archive]`. default.toml explains the keys.
@@ -15,8 +15,23 @@ pub struct ArchiveSettings {
     pub snapshot_hours: u32,
 }
 
+impl Settings {
+    /// Gives a node an archive in `dir`, unless `archive.dir` names a folder or is "off".
+    pub fn archive_by_default(&mut self, dir: PathBuf) {
+        if let Some(settings) = self.unplaced_archive.take() {
+            self.archive = Some(ArchiveSettings { dir, ..settings });
+        }
+    }
+
+    /// True if hosts other than its own can reach the order port.
+    #[must_use]
+    pub fn serves_beyond_loopback(&self) -> bool {
+        Port::Orders.exposure(self.listen, Guards::default()) != Exposure::Loopback
+    }
+}
+
 impl Check<'_> {
-    /// The archive's settings; `None` if no folder is named.
+    /// The archive's settings, whose folder may be empty; `None` if the archive is off.
     pub(crate) fn archive(
         &self,
         File { archive: raw, .. }: &File,
@@ -31,6 +46,6 @@ impl Check<'_> {
             snapshot_records: self.range(key("snapshot_records"), records, (1_000, 1 << 40))?,
             snapshot_hours: self.range(key("snapshot_hours"), hours, (1, 8_784))?,
         };
-        Ok((!raw.dir.is_empty()).then_some(settings))
+        Ok((raw.dir != "off").then_some(settings))
     }
 }

@@ -26,6 +26,7 @@ section!(Node {
 });
 section!(Orders {
     listen: String = "127.0.0.1:9010".into(),
+    open: bool = false,
     connections_max: u32 = 2048,
     establish_timeout_ms: u32 = 10_000,
     receive: String = "epoll".into(),
@@ -93,6 +94,7 @@ section!(Journal {
     blocks_in_flight_max: u32 = 2,
     seal_after_ms: u32 = 50,
     full_retry_ms: u32 = 200,
+    allow_tmpfs: bool = false,
 });
 section!(Snapshots {
     every_records: u64 = 1_000_000,

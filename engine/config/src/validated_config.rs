@@ -60,10 +60,16 @@ pub struct Settings {
     pub hot_alloc: HotAlloc,
     /// Where clients connect.
     pub listen: SocketAddr,
+    /// While the venue has no keys, clients on other hosts need none.
+    pub is_open: bool,
     pub transport: crate::TransportSettings,
     pub admin: crate::AdminSettings,
     /// Where the log is archived, if it is.
     pub archive: Option<crate::ArchiveSettings>,
+    /// The archive's other settings while `archive.dir` is empty.
+    pub unplaced_archive: Option<crate::ArchiveSettings>,
+    /// The log may be on tmpfs although the node serves other hosts.
+    pub allows_tmpfs: bool,
     /// Where the public feed goes, if there is one.
     pub feed: Option<crate::FeedSettings>,
     /// Where the node registers, if it does.
@@ -200,14 +206,18 @@ impl Check<'_> {
             })?;
         let cluster = self.cluster(raw)?;
         let members = cluster.as_ref().map_or_else(Vec::new, ClusterSettings::member_addresses);
+        let archive = self.archive(raw)?;
         Ok(Settings {
             data_dir: raw.node.data_dir.clone().into(),
             topology: raw.node.topology.clone(),
             hot_alloc,
             listen,
+            is_open: raw.orders.open,
             transport: self.transport(raw)?,
             admin: self.admin(raw)?,
-            archive: self.archive(raw)?,
+            archive: archive.clone().filter(|_| !raw.archive.dir.is_empty()),
+            unplaced_archive: archive.filter(|_| raw.archive.dir.is_empty()),
+            allows_tmpfs: raw.journal.allow_tmpfs,
             feed: self.feed(raw)?,
             directory: self.directory(raw)?,
             directory_server: self.directory_server(raw)?,

@@ -10,6 +10,7 @@ use anyhow::{Context, Result};
 use gavel_node::backup::{self, Counts, LostControls, Manifest, Rebuilt, Request, Restored};
 use gavel_node::closed_venue_marker::OPEN_WARNING;
 use gavel_node::offline::Moment;
+use gavel_node::venue_identity::FILE as IDENTITY;
 use gavel_text::printable;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -84,6 +85,13 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
     let manifest = progress::during(COPYING, create)?;
     let done = format!("backed up to {}", args.backup_dir.display());
     report_backup(&done, began, args.json, &manifest)?;
+    if !args.json {
+        let identity = args.data_dir.join(IDENTITY);
+        println!(
+            "No backup holds the venue's TLS identity: keep a copy of {}.",
+            identity.display()
+        );
+    }
     let is_accepted = manifest.stale.is_none() || args.allow_stale;
     if !is_accepted {
         eprintln!("gavel: back up another member, or accept this backup with --allow-stale");
@@ -117,6 +125,12 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
                 );
             }
         }
+    }
+    if args.as_venue && !args.json {
+        println!(
+            "Copy the venue's {IDENTITY} into {}, or firms will meet a new TLS fingerprint.",
+            data.display()
+        );
     }
     if args.as_venue && !args.closed {
         eprintln!("gavel: WARNING: {OPEN_WARNING}");

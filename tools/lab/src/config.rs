@@ -20,6 +20,17 @@ pub fn section<'a>(configuration: &'a mut Table, name: &str) -> Result<&'a mut T
     section.as_table_mut().with_context(|| format!("[{name}] is a table"))
 }
 
+/// Switches off what a private node would get only because it listens beyond loopback.
+pub fn waive_guards(configuration: &mut Table) -> Result<()> {
+    section(configuration, "orders")?.insert("open".into(), true.into());
+    section(configuration, "journal")?.insert("allow_tmpfs".into(), true.into());
+    let archive = section(configuration, "archive")?;
+    if archive.get("dir").is_none_or(|dir| dir.as_str() == Some("")) {
+        archive.insert("dir".into(), "off".into());
+    }
+    Ok(())
+}
+
 /// Writes a configuration to a temporary file.
 pub fn temporary(text: &str) -> Result<NamedTempFile> {
     let file = NamedTempFile::new().context("no temporary file can be made (TMPDIR)")?;

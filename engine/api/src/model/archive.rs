@@ -16,6 +16,15 @@ documents! {
         pub error: Option<String>,
         /// Records have waited much longer than `archive.delay_s`.
         pub stalled: bool,
+        /// More than `archive.hold_mib` of log waits, and no other member can archive it.
+        #[serde(default)]
+        pub stops_orders: bool,
+        /// The free space on the folder's disk; 0 until it is known.
+        #[serde(default)]
+        pub disk_free_bytes: u64,
+        /// The size of that disk; 0 until it is known.
+        #[serde(default)]
+        pub disk_size_bytes: u64,
         /// The gaps that the archive has recorded since it began.
         pub gaps: u64,
         /// The newest gap, if there is one.

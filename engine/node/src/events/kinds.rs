@@ -82,6 +82,7 @@ kinds! {
     ClockStepped "clock_stepped" Warning,
     SlowReader "slow_reader" Warning,
     LogonRefused "logon_refused" Warning,
+    IdentityStored "identity_stored" Info,
     Reloaded "reloaded" Info,
     ReloadFailed "reload_failed" Warning,
     AdminChange "admin_change" Info,

@@ -1,7 +1,7 @@
 //! Runs a node's archiver, and watches it from the main thread.
 //!
-//! Invariants: only the archiver's thread touches the archive's folder, so a hanging file system
-//! stalls nothing else. That thread is never joined.
+//! Invariants: only the archiver's thread, and one that reads the disk's free space, touch the
+//! archive's folder, so a hanging file system stalls nothing else. They are never joined.
 //! Limits: a stopping node waits at most [`DRAIN_TIME`] for its last records to be archived.
 
 use super::background_agent_thread::{self, AfterWork};
@@ -12,21 +12,25 @@ use crate::disk::offline::head_text;
 use crate::events::event;
 use crate::exit::{Failure, no_thread};
 use crate::observe::health_issues::Diagnosis;
+use crate::venue::{ReferenceDataHandle, archive_stop};
+use gavel_api::lock;
 use gavel_api::model::{Archive, ArchiveGap};
 use gavel_config::{ArchiveSettings, Settings};
 use gavel_contract::{Egress, Ingress, OrderMachine};
 use gavel_io::clock::SystemClock;
+use gavel_io::disk_space_and_clock_status::disk_bytes;
 use gavel_io::file_store::DataFiles;
 use gavel_io::storage::{LogDirectory, TailingReader};
 use gavel_io::zstd_codec::Zstd;
-use gavel_link::Watermark;
+use gavel_link::{FlagWriter, Reader, Watermark};
 use gavel_pipeline::archive::{
     ArchiveHandles, ArchivePlan, ArchivePorts, ArchiveStatus, Archiver, Author, FILE_RECORDS_MAX,
-    Trouble,
+    HoldHandles, Trouble,
 };
 use gavel_types::NodeId;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
 /// How long a stopping node waits for its last records to be archived.
@@ -35,6 +39,8 @@ const DRAIN_TIME: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);
 /// The archive counts as stalled if records wait for twice `archive.delay_s` plus this time.
 const STALL_MARGIN: Duration = Duration::from_secs(10);
+/// The interval at which the free space of the archive's disk is read.
+const DISK_EVERY: Duration = Duration::from_secs(5);
 /// The capacity of the ring that carries records from the shadow to the archiver (8 MiB).
 const FEED_SLOTS: usize = 1 << 16;
 
@@ -42,7 +48,13 @@ const FEED_SLOTS: usize = 1 << 16;
 pub(crate) struct Archiving {
     /// The agent, until its thread is started.
     archiver: Option<Archiver<TailingReader, DataFiles, Zstd, OwnFolder>>,
-    handles: ArchiveHandles,
+    /// The links that bound the unarchived log, until their thread is started.
+    hold: Option<HoldHandles>,
+    news: Reader<ArchiveStatus>,
+    drain: FlagWriter,
+    stops_orders: Arc<AtomicBool>,
+    /// The free and the total bytes of the folder's disk.
+    disk: Arc<Mutex<(u64, u64)>>,
     status: ArchiveStatus,
     commit: Watermark,
     /// When the archive last gained a file, or was last seen to hold every committed record.
@@ -83,9 +95,15 @@ impl Archiving {
             folder: OwnFolder::new(&settings.dir, &all.data_dir, author.disk),
         };
         let (archiver, handles) = Archiver::new(node, (&all.plan, plan), author, ports);
+        let ArchiveHandles { status: news, drain, mut hold } = handles;
+        hold.keeps_all.set(true);
         Ok(Some(Self {
             archiver: Some(archiver),
-            handles,
+            hold: Some(hold),
+            news,
+            drain,
+            stops_orders: Arc::default(),
+            disk: Arc::default(),
             status: ArchiveStatus::default(),
             commit: node.handles.commit.clone(),
             level_at: Instant::now(),
@@ -103,6 +121,25 @@ impl Archiving {
             .map_err(no_thread)
     }
 
+    /// Starts the threads that watch the archive's disk, and the log that waits for the archive.
+    pub(super) fn watch(&mut self, handle: &Arc<ReferenceDataHandle>) -> Result<(), Failure> {
+        let Some(hold) = self.hold.take() else { return Ok(()) };
+        archive_stop::start(Arc::clone(handle), hold, Arc::clone(&self.stops_orders))
+            .map_err(no_thread)?;
+        let folder = self.settings.dir.clone();
+        let disk = Arc::clone(&self.disk);
+        let run = move || {
+            loop {
+                // Not under the lock: the folder may hang.
+                let bytes = disk_bytes(&folder).unwrap_or_default();
+                *lock(&disk) = bytes;
+                std::thread::sleep(DISK_EVERY);
+            }
+        };
+        let thread = std::thread::Builder::new().name("gavel-arch-disk".into());
+        thread.spawn(run).map(drop).map_err(no_thread)
+    }
+
     /// Reads the archiver's status, logs new gaps, and updates the node's figures of the archive.
     pub(super) fn poll(&mut self, diagnosis: &Diagnosis) {
         self.take_news();
@@ -117,7 +154,7 @@ impl Archiving {
 
     /// Waits for the archiver to store the last records. The log must have stopped growing.
     pub(super) fn drain(&mut self) {
-        self.handles.drain.set(true);
+        self.drain.set(true);
         let began = Instant::now();
         let mut troubled_at = None;
         // If the archiver is failing, wait only as long as two more attempts take.
@@ -140,7 +177,7 @@ impl Archiving {
     }
 
     fn take_news(&mut self) {
-        while let Some(status) = self.handles.status.pop() {
+        while let Some(status) = self.news.pop() {
             let before = self.status.head;
             let now = status.head;
             if let Some(head) = now.filter(|_| now != before) {
@@ -163,6 +200,7 @@ impl Archiving {
         let header = self.status.head.map(|head| head.header);
         let index = header.map_or(0, |header| header.last.index.0);
         let gap = header.filter(|header| header.gaps > 0).map(|header| header.gap);
+        let (disk_free_bytes, disk_size_bytes) = *lock(&self.disk);
         Archive {
             dir: self.settings.dir.display().to_string(),
             index,
@@ -170,6 +208,9 @@ impl Archiving {
             head: self.status.head.as_ref().map(head_text),
             error: self.status.trouble.as_ref().map(|trouble| self.explain(trouble)),
             stalled: false,
+            stops_orders: self.stops_orders.load(Ordering::Relaxed),
+            disk_free_bytes,
+            disk_size_bytes,
             gaps: header.map_or(0, |header| header.gaps),
             last_gap: gap.map(|gap| ArchiveGap {
                 first: gap.first.0,

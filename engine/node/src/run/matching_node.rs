@@ -12,9 +12,10 @@ use super::banner::{Banner, Times};
 use super::clock_and_disk_monitor::Watch;
 use super::duty_cycle_trace::{Trace, Traced};
 use super::feed_thread_placement::{self, FEED, News, Waker};
+use super::handshakes::Handshakes;
 use super::idle_strategy::Idler;
 use super::main_loop::{Life, Serving, reexec};
-use super::order_transport_setup::{self, Transport};
+use super::order_transport_setup::{self, OrderEgress, OrderIngress, Transport};
 use super::recover::{Recovered, Storage};
 use super::signals::{Signal, Signals};
 use super::systemd;
@@ -39,7 +40,6 @@ use gavel_book::Book;
 use gavel_config::{HotAlloc, Tile};
 use gavel_contract::Clock;
 use gavel_io::ed25519_auth::Ed25519;
-use gavel_io::tcp::{TcpEgress, TcpIngress};
 use gavel_io::thread_wakeup::{self, Sleeper};
 use gavel_io::{allocation_guard, cpu, memory_locking};
 use gavel_pipeline::{Assembly, Handles, NewMachine};
@@ -53,6 +53,8 @@ use std::time::{Duration, Instant};
 const STOP_GRACE: Duration = Duration::from_millis(500);
 /// How long a stopping member then waits for its disk.
 const STOP_WRITE_WAIT: Duration = Duration::from_secs(20);
+
+type Ports = (SocketAddr, Handshakes, Option<Listener>, Option<feed::Sockets>);
 
 /// Starts a node and serves until it is asked to stop.
 ///
@@ -79,10 +81,10 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
         return Err(reexec(None, &start.cpus));
     }
     banner.storage(start, &storage.directory, &store);
-    let Transport { ingress, egress, peers, readiness, names, memory } =
+    start.identity.open(settings)?;
+    let Transport { address, ingress, egress, handshakes, peers, readiness, names, memory } =
         order_transport_setup::open(start, &life.clock)?;
     names.iter().for_each(|name| banner.add("transport", name));
-    let address = ingress.local_address();
     let listener = admin::listen(start)?;
     let feed = settings.feed.as_ref().map(feed::Sockets::open).transpose()?;
     feed.iter().for_each(|feed| banner.add("feed", &feed.describe()));
@@ -100,6 +102,7 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
     crash_report::follow_commit(recovered.node.handles.commit.clone());
     applied_high_water_mark::keep_noting(&settings.data_dir).map_err(no_thread)?;
     startup::answer_peers(&settings.data_dir);
+    start.identity.start(settings)?;
     if next == Next::RecoverCautiously {
         let until = Nanos(life.clock.now().mono.0 + startup::CAUTION_NS);
         let node = &mut recovered.node;
@@ -125,16 +128,16 @@ pub fn serve(start: &Start) -> Result<(), Failure> {
         HotAlloc::Count => allocation_guard::HotMode::Count,
         HotAlloc::Abort => allocation_guard::HotMode::Abort,
     });
-    run(life, recovered, archive, &storage.ready, (address, listener, feed))
+    run(life, recovered, archive, &storage.ready, (address, handshakes, listener, feed))
 }
 
 /// Starts the threads of a recovered node, serves, and stops them.
 fn run(
     mut life: Life<'_>,
-    Recovered { mut node, member, watch, readiness }: Recovered<Book, TcpIngress, TcpEgress>,
+    Recovered { mut node, member, watch, readiness }: Recovered<Book, OrderIngress, OrderEgress>,
     mut archive: Option<Archiving>,
     ready: &Arc<ReadyFile>,
-    (address, listener, feed): (SocketAddr, Option<Listener>, Option<feed::Sockets>),
+    (address, handshakes, listener, feed): Ports,
 ) -> Result<(), Failure> {
     let found = follow_reference_data(&life, &mut node);
     let (authenticator, keys) = authenticate(&life, &mut node, &found)?;
@@ -164,6 +167,7 @@ fn run(
     // short intervals.
     let sleeper = (start.topology.tiles.len() == 1).then(|| Sleeper::new(&readiness).ok());
     move_to_housekeeping(start)?;
+    handshakes.start().map_err(no_thread)?;
     let tiles = start_tiles(&life, agents, sleeper.flatten(), news)?;
     if !life.signals.begin_serving() {
         // Another thread is ending the process.
@@ -183,7 +187,7 @@ fn run(
     let service =
         admin::start(&control, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
     servers.map_or(Ok(()), |servers| serve_feed(servers, &service))?;
-    let admin = Some(&*service);
+    archive.iter_mut().try_for_each(|archive| archive.watch(&service.reference_handle))?;
     let handles = &mut handles;
     let reload = &|| reload::run(start, &service);
     let serving = Serving {
@@ -192,7 +196,7 @@ fn run(
         tiles: &tiles,
         handles,
         member: member.as_mut(),
-        admin,
+        admin: Some(&*service),
         watch,
         archive: archive.as_mut(),
         reload,
@@ -285,7 +289,7 @@ fn wait_for_executor(handles: &Handles, signals: &Signals) {
 /// Starts the authenticator thread on the housekeeping CPUs.
 fn authenticate(
     Life { start, clock, stop, .. }: &Life<'_>,
-    node: &mut Node<Book, TcpIngress, TcpEgress>,
+    node: &mut Node<Book, OrderIngress, OrderEgress>,
     found: &Found,
 ) -> Result<(authenticator::Running, KeySender), Failure> {
     let verifier = Ed25519::new()
@@ -302,11 +306,18 @@ fn authenticate(
 
 /// Reads the recovered reference data, and sets up two agents before they run: the gateway learns
 /// whether clients need keys, and the sequencer drops `[[hours]]` if calendars have replaced them.
-fn follow_reference_data(life: &Life<'_>, node: &mut Node<Book, TcpIngress, TcpEgress>) -> Found {
+fn follow_reference_data(
+    life: &Life<'_>,
+    node: &mut Node<Book, OrderIngress, OrderEgress>,
+) -> Found {
     let since = node.handles.recovered.last.time;
     let now = life.clock.now().utc;
     let found = Found::new(life.start, node.executor.machine(), since, now);
     node.gateway.require_keys(found.admitted.is_required);
+    node.gateway.expect_plaintext(found.admitted.plaintext);
+    if life.start.settings.is_open {
+        node.gateway.open_to_all();
+    }
     node.gateway.trust_keys_through(found.admitted.term);
     if found.is_founded() {
         node.sequencer.end_hours();

@@ -16,6 +16,7 @@ pub mod directory_node;
 mod directory_registration;
 mod duty_cycle_trace;
 mod feed_thread_placement;
+mod handshakes;
 mod idle_strategy;
 mod lifecycle_messages;
 mod main_loop;

@@ -15,7 +15,7 @@ use crate::events;
 use crate::exit::{self, Failure};
 use crate::start::Start;
 use crate::start::ready_file::ReadyFile;
-use gavel_config::DurableMode;
+use gavel_config::{DurableMode, Settings};
 use gavel_contract::{Clock, Egress, Ingress, LogReader, OrderMachine, Plan};
 use gavel_io::clock::SystemClock;
 use gavel_io::file_store::DataFiles;
@@ -57,6 +57,7 @@ impl Storage {
         start: &Start,
         mut directory: LogDirectory,
     ) -> Result<(Self, FileLogStore), Failure> {
+        refuse_tmpfs(&start.settings)?;
         let ready = ReadyFile::claim(start.ready_file.as_deref()).map_err(Failure::usage)?;
         events::record_in(&start.settings.data_dir);
         let is_repaired = log_repair::apply(&mut directory)
@@ -166,6 +167,19 @@ impl Drop for Storage {
     }
 }
 
+/// Refuses to serve other hosts from a log that a restart of this host would lose.
+fn refuse_tmpfs(settings: &Settings) -> Result<(), Failure> {
+    let data = &settings.data_dir;
+    if settings.allows_tmpfs || !settings.serves_beyond_loopback() || !storage::is_in_memory(data) {
+        return Ok(());
+    }
+    Err(Failure::usage(format!(
+        "{} is on tmpfs or ramfs, so a restart of the host would lose the log, and the node listens \
+         beyond loopback. Put the data directory on a disk, or set journal.allow_tmpfs = true",
+        data.display()
+    )))
+}
+
 /// Assembles the agents of a single node, which may be a former cluster member.
 fn single<M: OrderMachine, I: Ingress, E: Egress>(
     (data, plan): (&Path, &Plan),
@@ -180,7 +194,8 @@ fn single<M: OrderMachine, I: Ingress, E: Egress>(
         let what = format!(
             "the log in {name} is a cluster member's and may hold uncommitted records. Start it \
              with its [cluster] section. To continue with this copy alone, stop all other nodes \
-             permanently and run `gavel cluster alone {name}`"
+             permanently and run `gavel cluster alone {}`",
+            gavel_api::shell_word(&name.to_string())
         );
         return Err(Failure::new(exit::RECOVERY, what));
     }

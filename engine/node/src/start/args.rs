@@ -15,12 +15,18 @@ pub(crate) struct Args {
     /// Data directory (node.data_dir).
     #[arg(long, value_name = "DIR")]
     pub(crate) data: Option<PathBuf>,
+    /// The order archive's folder if archive.dir is empty. For the package's unit.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) default_archive: Option<PathBuf>,
     /// Where clients connect (orders.listen); port 0 lets the system choose.
     #[arg(long, value_name = "IP:PORT", value_parser = address)]
     pub(crate) listen: Option<SocketAddr>,
     /// Address of the admin API, the metrics and the status page (admin.listen).
     #[arg(long, value_name = "IP:PORT|off", overrides_with = "admin")]
     pub(crate) admin: Option<String>,
+    /// Each file ROLE.token in this folder is a user of the admin API with that role.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) token_dir: Option<PathBuf>,
     /// "shared", "appliance", "two-cores", "pinned" or a file (node.topology).
     #[arg(long, value_name = "NAME|FILE")]
     pub(crate) topology: Option<String>,

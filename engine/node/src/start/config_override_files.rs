@@ -6,6 +6,8 @@ use gavel_contract::CopyRule;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
+/// The folder of the order archive, if a node needs one and its configuration names none.
+pub(crate) const DEFAULT_ARCHIVE: &str = "archive";
 /// Marks a restored copy that nobody has declared to be the venue.
 pub(crate) const REHEARSAL: &str = "rehearsal";
 /// Marks a member that has taken the venue over, until it has other members again.

@@ -22,6 +22,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         None => key("node.data_dir").path(&settings.data_dir, &mut notes)?,
     });
     let flags = apply_flags(&args, &mut settings)?;
+    place_archive(&args, &mut settings, &key("archive.dir"), &mut notes)?;
     config_override_files::follow_site_switch(&mut settings);
     super::closed_venue_marker::follow(&mut settings)
         .map_err(|why| key("cluster.matching_rules_max").refuse("is too low", &why))?;
@@ -52,9 +53,6 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     if let Some(cluster) = &mut settings.cluster {
         cluster.key = absolute(&key("cluster.key").path(&cluster.key, &mut notes)?);
     }
-    if let Some(archive) = &mut settings.archive {
-        archive.dir = absolute(&key("archive.dir").path(&archive.dir, &mut notes)?);
-    }
     check_zone(&settings, &key("feed.zone"))?;
     let origin = match &args.topology {
         Some(_) => Origin::flag("--topology"),
@@ -66,7 +64,9 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     let cpus = cpu::allowed_cpus();
     let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
     Ok(Start {
-        admin: admin_credentials::load(&settings.admin, (&file, &text))?,
+        admin: admin_credentials::load(&settings.admin, (&file, &text))?
+            .with_token_dir(args.token_dir.as_deref())?,
+        identity: std::sync::Arc::default(),
         redirects: xdp_config_validation::redirects(&settings, Some(&topology), (&file, &text))?,
         config_file: args.config.map(|_| absolute(Path::new(&file))),
         flags,
@@ -103,6 +103,25 @@ fn configuration(args: &Args, notes: &mut Vec<String>) -> Result<(String, String
     let origin = Origin::flag("--config");
     let path = origin.path(written, notes)?;
     Ok((path.display().to_string(), origin.text(&path)?))
+}
+
+/// Expands the archive's folder. A node that serves other hosts gets one if none is named: in its
+/// data directory, the only place that it is sure to be able to write.
+fn place_archive(
+    args: &Args,
+    settings: &mut Settings,
+    origin: &Origin<'_>,
+    notes: &mut Vec<String>,
+) -> Result<(), ConfigError> {
+    if let Some(archive) = &mut settings.archive {
+        archive.dir = absolute(&origin.path(&archive.dir, notes)?);
+    } else if let Some(written) = &args.default_archive {
+        let dir = Origin::flag("--default-archive").path(written, notes)?;
+        settings.archive_by_default(absolute(&dir));
+    } else if settings.serves_beyond_loopback() {
+        settings.archive_by_default(settings.data_dir.join(config_override_files::DEFAULT_ARCHIVE));
+    }
+    Ok(())
 }
 
 fn check_zone(settings: &Settings, origin: &Origin<'_>) -> Result<(), ConfigError> {
@@ -143,4 +162,34 @@ fn apply_flags(
         flags.push(("node.topology", name.clone()));
     }
     Ok(flags)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::Parser;
+
+    #[test]
+    fn a_node_that_serves_other_hosts_has_an_archive_unless_it_is_off_or_a_rehearsal() {
+        let place = tempfile::tempdir().unwrap();
+        let config = place.path().join("gavel.toml");
+        let folder = |dir: &str, flags: &str| {
+            let text = format!("[node]\ndata_dir = {:?}\n[archive]\ndir = {dir:?}", place.path());
+            std::fs::write(&config, text).unwrap();
+            let line = ["gaveld", "--config", config.to_str().unwrap()];
+            let args = Args::parse_from(line.into_iter().chain(flags.split_whitespace()));
+            prepare(args, Vec::new()).unwrap().settings.archive.map(|archive| archive.dir)
+        };
+        let beyond = "--listen 192.0.2.1:9010";
+        let packaged = "--default-archive /packaged";
+        assert_eq!(folder("", ""), None);
+        assert_eq!(folder("", beyond), Some(place.path().join("archive")));
+        assert_eq!(folder("", packaged), Some("/packaged".into()));
+        for flags in [beyond, packaged] {
+            assert_eq!(folder("/named", flags), Some("/named".into()));
+            assert_eq!(folder("off", flags), None);
+        }
+        std::fs::write(place.path().join(config_override_files::REHEARSAL), "").unwrap();
+        assert_eq!([folder("", beyond), folder("", packaged)], [None, None]);
+    }
 }

@@ -21,8 +21,9 @@ const OTHER_BYTES: u64 = 28 << 20;
 /// Under an address-space limit, threads share one heap (cli.rs).
 const UNUSED_BYTES: u64 = 256 << 20;
 /// Threads that every node starts after this check, beside its tiles: flight recorder, segment
-/// preparation, log writer (or io_uring worker), health issues, and read-ahead or later the shadow.
-const NODE_THREADS: u64 = 5;
+/// preparation, log writer (or io_uring worker), health issues, read-ahead or later the shadow, and
+/// two for TLS handshakes.
+const NODE_THREADS: u64 = 7;
 /// The admin API's threads for connections and for handlers.
 const ADMIN_THREADS: u64 = 2;
 /// A member's further threads and processes: the writers of the vote file, of archives of truncated
@@ -30,6 +31,8 @@ const ADMIN_THREADS: u64 = 2;
 /// the peer network; and the process that holds its memory at exit. One more thread dials each
 /// peer.
 const MEMBER_THREADS: u64 = 8;
+/// The archiver, and the watchers of its disk and of the log that waits for it.
+const ARCHIVE_THREADS: u64 = 3;
 /// For each channel of a feed: its two servers, and the maker of its snapshots.
 const FEED_THREADS: u64 = 2 * 3;
 /// A book's memory is extrapolated from a sample book that is smaller by this factor.
@@ -85,7 +88,8 @@ fn other_threads(settings: &Settings) -> u64 {
     let keeper = u64::from(xdp.orders_interface.is_some() || xdp.peers_interface.is_some());
     let feed = if settings.feed.is_some() { FEED_THREADS } else { 0 };
     let optional = keeper + feed + u64::from(authenticator) + u64::from(registration);
-    NODE_THREADS + admin + member + optional
+    let archive = if settings.archive.is_some() { ARCHIVE_THREADS } else { 0 };
+    NODE_THREADS + admin + member + archive + optional
 }
 
 /// Memory of AF_XDP's frames and of the TCP stack's buffers.
@@ -101,7 +105,8 @@ fn bypass_bytes(Start { settings, redirects, .. }: &Start) -> u64 {
 pub fn memory_bytes(plan: &Plan) -> u64 {
     let reports = plan.retransmit.pool_bytes + plan.reports.memory_bytes();
     let history = plan.feed.map_or(0, |it| it.history_messages * FeedHistory::BYTES_PER_MESSAGE);
-    2 * machine_bytes(plan) + (reports + history) as u64 + OTHER_BYTES
+    let tls = gavel_tls::memory_bytes(plan.session.connections() as usize);
+    2 * machine_bytes(plan) + (reports + history + tls) as u64 + OTHER_BYTES
 }
 
 fn machine_bytes(plan: &Plan) -> u64 {
@@ -303,7 +308,7 @@ mod tests {
         let peers = [1, 2, 3].map(peer).join(", ");
         let member = format!("[cluster]\nname = 'venue'\nnode = 1\npeers = [{peers}]\n");
         let threads = |text| other_threads(&Settings::parse("a.toml", text).unwrap());
-        assert_eq!(["[admin]\nlisten = 'off'", "", &member].map(threads), [5, 7, 17]);
+        assert_eq!(["[admin]\nlisten = 'off'", "", &member].map(threads), [7, 9, 19]);
     }
 
     #[test]
@@ -338,7 +343,8 @@ mod tests {
         for text in ["", ledger, "[book]\norders_max = 65536\n", "[book]\norders_max = 3000000\n"] {
             let plan = Settings::parse("a.toml", text).unwrap().plan;
             let foreseen = memory_bytes(&plan);
-            let known = plan.retransmit.pool_bytes + plan.reports.memory_bytes();
+            let tls = gavel_tls::memory_bytes(plan.session.connections() as usize);
+            let known = plan.retransmit.pool_bytes + plan.reports.memory_bytes() + tls;
             let taken =
                 2 * Book::new(&plan.book).memory_bytes() as u64 + known as u64 + OTHER_BYTES;
             let off = foreseen.abs_diff(taken) * 100 / taken;

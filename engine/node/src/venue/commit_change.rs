@@ -83,6 +83,32 @@ impl ReferenceDataHandle {
         Ok(self.finish_within(FINISH_ALONE, receipt))
     }
 
+    /// The record of the last change that this process has applied.
+    pub(super) fn last_change(&self) -> Option<Stamp> {
+        self.monitor().readers.executor.last.counts.change.map(|it| it.stamp)
+    }
+
+    /// Logs a short draft, unless any change has followed `last`. A revision would not do: an
+    /// emergency control is never refused as outdated.
+    pub(super) fn commit_after(
+        &self,
+        last: Option<Stamp>,
+        draft: &Draft,
+        note: &Note,
+    ) -> Result<ChangeReceipt, Problem> {
+        self.require_reference_data()?;
+        let mut ring = lock(&self.commands);
+        if self.last_change() != last {
+            return Err(refusal(ChangeRefusal::Outdated, &self.in_force()));
+        }
+        let request_id = self.clock.now().utc.0;
+        let encoded = encode(note);
+        let commands = draft.commands_by(author(note), request_id, None, &encoded);
+        self.log(&mut ring, commands, |sample| {
+            sample.change.filter(|it| it.request_id == request_id).map(|it| (it.stamp, it))
+        })
+    }
+
     /// Logs one of the many pre-cancels before a change. Other changes may be logged while it
     /// commits.
     ///

@@ -9,6 +9,7 @@
 //! Invariants: nothing here needs the admin API. A node without one keeps its reference data too.
 //! Not here: what a change means (gavel-venue); requests and roles (`admin`).
 
+pub(crate) mod archive_stop;
 pub(crate) mod audit_trail;
 pub(crate) mod bust_window;
 pub(crate) mod commit_change;

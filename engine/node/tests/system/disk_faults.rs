@@ -63,6 +63,23 @@ fn a_tmpfs_is_reported_as_not_durable() {
 }
 
 #[test]
+fn a_log_on_tmpfs_serves_other_hosts_only_if_that_is_chosen() {
+    let memory = tempfile::tempdir_in("/dev/shm").unwrap();
+    let place = NodeDir::new(&Config::default());
+    let start = || {
+        let mut command = Command::new(place.command().get_program());
+        command.arg("--config").arg(place.config()).arg("--data").arg(memory.path());
+        // This host lacks the address, so a node that passes the check ends at the next step.
+        command.args(["--listen", "192.0.2.1:9010"]);
+        run(command)
+    };
+    start().assert(2, &["tmpfs", "journal.allow_tmpfs = true"]);
+    let text = Config::default().text();
+    place.configure(&text.replace("[journal]\n", "[journal]\nallow_tmpfs = true\n"));
+    start().assert(5, &["192.0.2.1:9010"]);
+}
+
+#[test]
 fn a_disk_that_is_read_only_is_named() {
     let Some(disk) = Disk::mount(TMPFS) else { return };
     disk.start().stop();

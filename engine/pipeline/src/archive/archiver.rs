@@ -95,7 +95,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
     ) -> (Self, ArchiveHandles) {
         assert!(plan.file_records <= FILE_RECORDS_MAX, "a reader has room for a file");
         let segment_bytes = node_plan.journal.segment_bytes;
-        let ArchiverEnds { fed, needed, asks, confirmed } = node.shadow.feed_archive(
+        let ArchiverEnds { fed, needed, asks, hold, confirmed } = node.shadow.feed_archive(
             plan.feed_slots,
             plan.hold_bytes / segment_bytes,
             node.handles.applied.clone(),
@@ -124,7 +124,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             reported: ArchiveStatus::default(),
             links: Links { needed, asks, snapshot, confirmed, drain, status: status_in },
         };
-        (archiver, ArchiveHandles { status, drain: drain_in })
+        (archiver, ArchiveHandles { status, drain: drain_in, hold })
     }
 
     /// Plants a bug, to test the simulator's checkers.

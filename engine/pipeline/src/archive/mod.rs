@@ -33,7 +33,7 @@ pub(crate) use record_source::Fed;
 use alloc::string::String;
 use alloc::vec::Vec;
 use gavel_contract::StoreFault;
-use gavel_link::FlagWriter;
+use gavel_link::{Flag, FlagWriter};
 use gavel_types::NodeId;
 
 /// A file is closed after the block that brings it to this many records, which are 32 MiB before
@@ -174,4 +174,14 @@ pub struct ArchiveHandles {
     pub status: gavel_link::Reader<ArchiveStatus>,
     /// Set it once the log has stopped growing: the remaining records are written at once.
     pub drain: FlagWriter,
+    pub hold: HoldHandles,
+}
+
+/// The links with which the process decides what happens at [`ArchivePlan::hold_bytes`].
+#[derive(Debug)]
+pub struct HoldHandles {
+    /// While this is set, no log is reused before it is archived.
+    pub keeps_all: FlagWriter,
+    /// Set while more than `hold_bytes` of log wait only for the archive.
+    pub is_exceeded: Flag,
 }

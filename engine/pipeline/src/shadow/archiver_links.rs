@@ -1,10 +1,11 @@
 //! The shadow's links with an archiver. The shadow never waits for it.
 
+use super::log_retention::Hold;
 use super::{Shadow, State};
-use crate::archive::Fed;
+use crate::archive::{Fed, HoldHandles};
 use gavel_contract::SegmentNo;
 use gavel_journal::LogPoint;
-use gavel_link::{Counter, CounterWriter, Watermark, Writer, counter, ring};
+use gavel_link::{Counter, CounterWriter, Watermark, Writer, counter, flag, ring};
 use gavel_types::LogRecord;
 
 /// The shadow's ends of the links.
@@ -21,6 +22,7 @@ pub(crate) struct ArchiverEnds {
     pub(crate) fed: Fed,
     pub(crate) needed: CounterWriter<SegmentNo>,
     pub(crate) asks: CounterWriter,
+    pub(crate) hold: HoldHandles,
     /// The last record at which a majority's state matched the shadow's; `None` on a single node.
     pub(crate) confirmed: Option<Counter>,
 }
@@ -50,8 +52,11 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
         let (blocks_in, blocks) = ring(slots / 4);
         let (needed_in, needed) = counter();
         let (asks, asked) = counter();
+        let (keeps_all_in, keeps_all) = flag();
+        let (is_exceeded_in, is_exceeded) = flag();
         let links = &mut self.context.links;
-        links.floor.hold = Some((needed, segments_max));
+        links.floor.hold =
+            Some(Hold { needed, segments_max, keeps_all, is_exceeded: is_exceeded_in });
         links.archive = Some(ToArchive { records: records_in, blocks: blocks_in, asked });
         let durable = self.durable.clone();
         let commit = self.commit.clone();
@@ -59,6 +64,7 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
             fed: Fed { records, blocks, durable, commit, applied, marks },
             needed: needed_in,
             asks,
+            hold: HoldHandles { keeps_all: keeps_all_in, is_exceeded },
             confirmed: self.context.auditor.as_ref().map(|it| it.confirmed.clone()),
         }
     }

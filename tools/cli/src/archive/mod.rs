@@ -11,6 +11,7 @@ use crate::journal::period::{Period, When, eve_in_every_zone};
 use crate::journal::time;
 use crate::outcome::Outcome;
 use anyhow::Result;
+use clap::builder::{PathBufValueParser, TypedValueParser};
 use gavel_node::offline::{Moment, StoredArchive};
 use gavel_types::TradingDay;
 use indicatif::HumanBytes;
@@ -46,11 +47,16 @@ pub(crate) enum ArchiveVerb {
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Which {
-    /// The archive's folder.
+    /// The archive's folder, or a data directory that has its archive inside.
+    #[arg(value_parser = PathBufValueParser::new().map(archive_of))]
     dir: PathBuf,
     /// Print one line of JSON.
     #[arg(long)]
     json: bool,
+}
+
+fn archive_of(folder: PathBuf) -> PathBuf {
+    StoredArchive::inside(&folder).unwrap_or(folder)
 }
 
 pub(crate) fn run(verb: &ArchiveVerb) -> Result<Outcome> {

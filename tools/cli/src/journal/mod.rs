@@ -117,6 +117,10 @@ impl Source {
     }
 
     fn history(&self) -> Result<History> {
+        if let Some(archive) = gavel_node::offline::StoredArchive::inside(self.dir()?) {
+            let archive = archive.display();
+            eprintln!("gavel: this reads the log. For older records, name the archive: {archive}");
+        }
         History::open(self.dir()?, self.config.as_deref())
     }
 

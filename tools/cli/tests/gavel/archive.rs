@@ -6,8 +6,10 @@ use crate::venue::{CONFIG, GAVEL, Venue, fill_a_segment, trade, trade_with, wait
 
 use gavel_lab::Signal;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
+use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::{Value, json};
 use std::fs;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 pub(crate) fn venue(archive: &str) -> Venue {
@@ -45,6 +47,14 @@ fn archive_of(venue: &Venue, data: &str) -> Value {
 
 fn wait_for_error(venue: &Venue, data: &str, part: &str) {
     wait(part, || archive_of(venue, data)["error"].as_str().is_some_and(|it| it.contains(part)));
+}
+
+fn has_issue(venue: &Venue, data: &str, code: &str) -> bool {
+    venue.attempt(&format!("status --admin {data}")).1["findings"].to_string().contains(code)
+}
+
+fn takes_orders(addr: SocketAddr) -> bool {
+    trade_with(addr, &[], b"buy 1 @ 1 ioc\n").0 == 0
 }
 
 /// Checks the export of order events, whole and from the time of the first trade.
@@ -135,23 +145,26 @@ fn an_archive_survives_a_crash_answers_alone_and_shows_every_kind_of_damage() {
 }
 
 #[test]
-fn an_outage_beyond_the_bound_is_a_gap_that_every_reader_names() {
-    let venue = venue("delay_s = 1\nhold_mib = 1\n");
+fn a_time_without_the_archive_is_a_gap_that_every_reader_names() {
+    let venue = venue("delay_s = 1\n");
     let mut node = venue.node("data");
     trade(node.addr(), "buy 10 @ 99 gtc");
     venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
     wait("the order is archived", || archive_of(&venue, "data")["index"].as_u64() > Some(0));
-    fs::rename(venue.path("archive"), venue.path("unmounted")).unwrap();
+    let config = fs::read_to_string(venue.path("venue.toml")).unwrap();
+    let restart_with = |node: &mut PrivateNode, config: &str| {
+        node.stop().unwrap();
+        fs::write(venue.path("venue.toml"), config).unwrap();
+        node.restart().and_then(|()| node.wait_ready()).unwrap();
+    };
+    restart_with(&mut node, &config.replace(&format!("{:?}", venue.path("archive")), "'off'"));
     wait("the log is reused", || {
         fill_a_segment(node.addr());
         venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
         !venue.path("data/wal-0000000000000001.seg").exists()
     });
-    wait_for_error(&venue, "data", "Mount it");
-    let codes = || venue.attempt("status --admin data").1["findings"].to_string();
-    assert!(codes().contains("archive_failing"));
-    fs::rename(venue.path("unmounted"), venue.path("archive")).unwrap();
-    wait("the gap is a finding", || codes().contains("archive_gap"));
+    restart_with(&mut node, &config);
+    wait("the gap is a finding", || has_issue(&venue, "data", "archive_gap"));
     trade(node.addr(), "sell 4 @ 99");
     node.stop().unwrap();
 
@@ -186,6 +199,111 @@ fn an_outage_beyond_the_bound_is_a_gap_that_every_reader_names() {
     wait("a new archive begins late", || file(&venue, 1).exists());
     venue.refuses(2, "venue positions --archive archive", "lacks records up to");
     venue.json(0, "venue positions --archive archive --partial");
+}
+
+#[test]
+fn a_venue_that_cannot_archive_keeps_its_log_and_takes_only_cancels_until_it_can() {
+    let venue = venue("delay_s = 1\nhold_mib = 1\n");
+    let mut node = venue.node("data");
+    let addr = node.addr();
+    let said = trade(addr, "buy 10 @ 99 gtc");
+    let session = ["--session", said.split_whitespace().last().unwrap()];
+    wait("the order is archived", || archive_of(&venue, "data")["lag_entries"] == 0);
+    wait("the disk is measured", || archive_of(&venue, "data")["disk_size_bytes"] != 0);
+    let grow = || {
+        fill_a_segment(addr);
+        venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    };
+    let fail = || {
+        fs::rename(venue.path("archive"), venue.path("unmounted")).unwrap();
+        wait("orders are refused", || {
+            grow();
+            !takes_orders(addr)
+        });
+        wait("the status says why", || has_issue(&venue, "data", "archive_stops_orders"));
+    };
+    let mend = || {
+        fs::rename(venue.path("unmounted"), venue.path("archive")).unwrap();
+        wait("the issue ends", || !has_issue(&venue, "data", "archive_stops_orders"));
+    };
+    fail();
+    wait_for_error(&venue, "data", "Mount it");
+    assert!(has_issue(&venue, "data", "archive_failing"));
+    let (status, said) = trade_with(addr, &session, b"cancel 1\n");
+    assert!(status == 0 && said.contains("#1 canceled"), "{said}");
+    (0..2).for_each(|_| grow());
+    mend();
+    wait("orders are taken again", || takes_orders(addr));
+
+    fail();
+    venue.json(0, "venue stop-orders --admin data");
+    mend();
+    assert!(!takes_orders(addr), "an operator's stop stays");
+    venue.json(0, "venue start-orders --admin data");
+    assert!(takes_orders(addr));
+    node.stop().unwrap();
+    assert_eq!(venue.json(0, "data archive verify archive --data data")["gaps"], json!([]));
+}
+
+#[test]
+fn a_cluster_refuses_orders_only_when_no_member_can_archive() {
+    let venue = venue("delay_s = 1\nhold_mib = 1\n");
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
+    let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
+    let mut nodes =
+        PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "retain_mib = 0\n").unwrap();
+    let addrs = nodes.addrs();
+    let primary = leader(&nodes);
+    let data =
+        |addr| format!("nodes/node-{}", addrs.iter().position(|it| *it == addr).unwrap() + 1);
+    // A member cannot archive while a folder is in the place of its memo.
+    let memo = |addr| venue.path(&data(addr)).join("archive.head");
+    let fail = |addr| {
+        wait("the memo is replaced", || {
+            fs::remove_file(memo(addr)).and_then(|()| fs::create_dir(memo(addr))).is_ok()
+        });
+    };
+    let mut grow = || {
+        fill_a_segment(primary);
+        for &addr in &addrs {
+            venue.snapshot(&data(addr), || nodes.signal(addr, Signal::USR1).unwrap());
+        }
+    };
+    fail(primary);
+    wait("the primary reuses its log", || {
+        grow();
+        !venue.path(&data(primary)).join("wal-0000000000000001.seg").exists()
+    });
+    assert!(has_issue(&venue, &data(primary), "archive_failing"));
+    assert!(takes_orders(primary));
+
+    let standbys = Vec::from_iter(addrs.iter().copied().filter(|addr| *addr != primary));
+    standbys.iter().copied().for_each(fail);
+    wait("orders are refused", || {
+        grow();
+        !takes_orders(primary)
+    });
+    fs::remove_dir(memo(standbys[0])).unwrap();
+    nodes.kill(primary).unwrap();
+    wait("the next primary ends the stop", || standbys.iter().copied().any(takes_orders));
+}
+
+#[test]
+fn a_default_archive_is_found_by_its_data_directory_and_a_restore_names_the_identity() {
+    let venue = Venue::new();
+    let flags = vec!["--default-archive".into(), venue.path("data/archive").into()];
+    let data = Some(venue.path("data"));
+    let setup = Setup { data, config: Some(venue.path("venue.toml")), flags, ..Setup::default() };
+    let mut node = PrivateNode::start_as(GAVEL.into(), &setup).unwrap();
+    trade(node.addr(), "buy 10 @ 99 gtc");
+    node.stop().unwrap();
+    let verified = venue.json(0, "data archive verify data");
+    assert_eq!(verified["records"], venue.json(0, "data state data")["index"]);
+    let said = gavel(&venue.path(""), &["data", "orders", "data"]).stderr;
+    assert!(String::from_utf8(said).unwrap().contains("name the archive: data/archive"));
+    assert!(text(&venue, "data backup data backup").contains("data/identity.pem"));
+    assert!(text(&venue, "data restore data/archive new --as-venue").contains("identity.pem"));
 }
 
 #[test]

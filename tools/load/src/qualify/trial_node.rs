@@ -67,6 +67,7 @@ impl TrialNode {
         table.retain(|section, _| KEPT.contains(&section));
         config::section(&mut table, "book")?.remove("sample_instruments");
         config::section(&mut table, "xdp")?.retain(|key, _| key != "peers" && key != "required");
+        config::waive_guards(&mut table)?;
         let path = folder.join("node.toml");
         fs::write(&path, table.to_string())?;
         let binary = own_binary()?;

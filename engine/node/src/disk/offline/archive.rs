@@ -11,7 +11,8 @@ pub use verify::{Expected, Verified};
 
 use super::Replayed;
 use super::replay::{Moment, Played, Player, Run, Span};
-use crate::disk::archive_folder::Folder;
+use crate::disk::archive_folder::{Folder, MEMO};
+use crate::start::config_override_files::DEFAULT_ARCHIVE;
 use anyhow::{Context, Result, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
@@ -23,7 +24,7 @@ use gavel_session::Sessioned;
 use gavel_text::hex;
 use gavel_types::{Index, LogRecord, Nanos, Stamp, TradingDay};
 use std::ops::{ControlFlow, RangeInclusive};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The files of an archive when it was opened.
 #[derive(Debug)]
@@ -44,6 +45,12 @@ pub fn head_text(head: &Head) -> String {
 }
 
 impl StoredArchive {
+    /// The archive's default folder in a data directory, if it holds an archive.
+    #[must_use]
+    pub fn inside(data: &Path) -> Option<PathBuf> {
+        Some(data.join(DEFAULT_ARCHIVE)).filter(|it| data.join(MEMO).exists() && Self::is_in(it))
+    }
+
     /// True if the folder holds a file of an archive.
     #[must_use]
     pub fn is_in(folder: &Path) -> bool {
