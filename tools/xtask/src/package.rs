@@ -24,6 +24,10 @@ const FILES: &[(&str, &str)] = &[
     ("tools/package/gavel-directory.service", "lib/systemd/system/gavel-directory.service"),
     ("tools/package/gavel-directory.toml", "etc/gavel/gavel-directory.toml"),
     ("tools/package/gavel-fix.service", "lib/systemd/system/gavel-fix.service"),
+    ("tools/package/gavel-backup.service", "lib/systemd/system/gavel-backup.service"),
+    ("tools/package/gavel-backup.timer", "lib/systemd/system/gavel-backup.timer"),
+    ("tools/package/daily-backup", "usr/lib/gavel/daily-backup"),
+    ("tools/package/set-up", "usr/lib/gavel/set-up"),
     ("tools/package/fix.toml", "etc/gavel/fix.toml"),
     ("tools/package/gavel.toml", "etc/gavel/gavel.toml"),
     ("tools/package/sysusers.conf", "usr/lib/sysusers.d/gavel.conf"),
@@ -290,6 +294,7 @@ pub(crate) fn output(command: &mut Command) -> Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::os::unix::fs::PermissionsExt;
 
     #[test]
     fn the_units_of_node_and_gateway_have_an_exposure_of_at_most_2_0() {
@@ -312,6 +317,66 @@ mod tests {
         });
         for unit in units {
             assert!(scripts.iter().all(|script| script.contains(unit)), "{unit}");
+        }
+    }
+
+    /// Runs a script of the package with `root` for `/`, and with shell scripts for programs.
+    fn run_script(name: &str, root: &Path, programs: &[(&str, &str)]) -> Result<String> {
+        let bin = root.join("bin");
+        fs::create_dir_all(&bin).unwrap();
+        for (program, text) in programs {
+            fs::write(bin.join(program), format!("#!/bin/sh\n{text}\n")).unwrap();
+            fs::set_permissions(bin.join(program), fs::Permissions::from_mode(0o755)).unwrap();
+        }
+        let script = Workspace::find().unwrap().root.join("tools/package").join(name);
+        let path = format!("{}:/usr/bin:/bin", bin.display());
+        let mut command = Command::new(script);
+        command.env("PATH", path).env("DPKG_ROOT", root).env("GAVEL_BACKUPS_KEPT", "2");
+        output(command.env("GAVEL_BACKUP_DIR", root.join("backups")).current_dir(root))
+    }
+
+    #[test]
+    fn the_set_up_makes_an_archive_s_folder_and_two_tokens_and_replaces_none() {
+        let root = tempfile::tempdir().unwrap();
+        let set_up = |getent| {
+            let programs = [("chown", "echo \"$1\""), ("chgrp", "echo \"$1\""), ("getent", getent)];
+            run_script("set-up", root.path(), &programs).unwrap()
+        };
+        let tokens = ["gateway", "viewer"]
+            .map(|role| root.path().join(format!("etc/gavel/tokens/{role}.token")));
+        let read = || tokens.each_ref().map(|path| fs::read_to_string(path).unwrap());
+        assert_eq!(set_up("true"), "gavel:gavel\ngavel:gavel-fix\ngavel:prometheus");
+        assert!(root.path().join("var/lib/gavel-archive").is_dir());
+        let first = read();
+        assert!(first[0] != first[1] && first.iter().all(|it| it.trim().len() == 64), "{first:?}");
+        assert_eq!(fs::metadata(&tokens[0]).unwrap().permissions().mode() & 0o777, 0o640);
+        assert_eq!((set_up("false"), read()), (String::new(), first));
+        fs::remove_file(&tokens[1]).unwrap();
+        assert_eq!(set_up("false"), "gavel:gavel");
+    }
+
+    #[test]
+    fn the_daily_backup_prunes_only_its_own_older_ones_and_only_after_a_success() {
+        let root = tempfile::tempdir().unwrap();
+        let backups = root.path().join("backups");
+        let before = ["daily-20010101T000000Z", "daily-20010102T000000Z", "daily-mine"];
+        before.iter().for_each(|name| fs::create_dir_all(backups.join(name)).unwrap());
+        let listed = || output(Command::new("ls").arg("-A").arg(&backups)).unwrap();
+        let run = |gavel| run_script("daily-backup", root.path(), &[("gavel", gavel)]);
+        assert!(run("mkdir \"$4\"; exit 1").is_err());
+        assert_eq!(listed(), before.join("\n"));
+        run("mkdir \"$4\"").unwrap();
+        let after = listed();
+        assert!(
+            matches!(Vec::from_iter(after.lines())[..], [old, _, own] if [old, own] == before[1..])
+        );
+    }
+
+    #[test]
+    fn the_node_s_unit_archives_and_backs_up_whatever_its_configuration_omits() {
+        let unit = include_str!("../../package/gavel.service");
+        for part in ["--default-archive /var/lib/gavel-archive", "\nWants=gavel-backup.timer"] {
+            assert!(unit.contains(part), "{part}");
         }
     }
 
