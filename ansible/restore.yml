@@ -1,6 +1,6 @@
 ---
 # Founds the cluster anew from gavel_backup_archive, on the old hosts or on fresh ones. Orders after
-# the backup remain only in the data that is set aside.
+# the backup remain only in the data and the archives that are set aside.
 - name: Run the preflight checks
   ansible.builtin.import_playbook: plays/preflight.yml
   vars:
@@ -31,10 +31,20 @@
         msg: "{{ gavel_backup_archive }} cannot be restored. No node was stopped. Use another backup."
       when: hostvars[gavel_voters[0].host].gavel_backup_proof.rc | default(1) != 0 and not ansible_check_mode
 
+    - name: Keep the venue's identity
+      ansible.builtin.import_role:
+        name: gavel_node
+        tasks_from: keep_identity
+
     - name: Empty the node
       ansible.builtin.import_role:
         name: gavel_node
         tasks_from: empty
+
+    - name: Set the archive aside
+      ansible.builtin.import_role:
+        name: gavel_node
+        tasks_from: set_archive_aside
 
     - name: Restore on one node
       ansible.builtin.import_role:

@@ -138,6 +138,24 @@ def key_problems(host, key):
         )
 
 
+def tls_problems(host, identity_digest):
+    if identity_digest and host["identity_digest"] not in ["", identity_digest]:
+        yield (
+            "identity.pem differs from the one in this host's data directory, and firms trust only "
+            "one. If the host's is right, delete the file among the secrets: it is fetched again."
+        )
+
+
+def alertmanager_problems(config):
+    receivers = config.get("receivers", []) if isinstance(config, dict) else []
+    notifies = any(key.endswith("_configs") and it[key] for it in receivers for key in it)
+    if not notifies and config != "none":
+        yield (
+            "Alertmanager would send no notification. Give gavel_monitoring_alertmanager a "
+            "configuration with a receiver, or the value `none`, and run monitoring.yml."
+        )
+
+
 def version_problems(host, version, is_rollback):
     kept = [package["version"] for package in host["packages"]]
     if is_rollback and version not in kept:
@@ -153,5 +171,5 @@ class FilterModule:
     def filters(self):
         checks = [inventory_problems, secret_problems, package_problems, resource_problems]
         checks += [identity_problems, membership_problems, key_problems, version_problems]
-        checks += [feed_problems]
+        checks += [feed_problems, tls_problems, alertmanager_problems]
         return {f"gavel_{check.__name__}": check for check in checks}

@@ -94,6 +94,11 @@ def files():
     }
 
 
+def identity_digest(data_dir):
+    path = Path(data_dir, "identity.pem")
+    return hashlib.sha256(path.read_bytes().strip()).hexdigest() if path.is_file() else ""
+
+
 def owner(path):
     try:
         return path.owner()
@@ -144,6 +149,7 @@ def main():
         gateway=gateway(module),
         configured=configured(),
         files=files(),
+        identity_digest=identity_digest(params["data_dir"]),
         loader_enabled=os.path.islink("/etc/systemd/system/gavel.service.wants/gavel-xdp.service"),
         kernel=os.uname().release.partition("-")[0],
         has_data_dir=os.path.isdir(params["data_dir"]),

@@ -15,3 +15,6 @@
     - name: Wait for the cluster
       ansible.builtin.import_role:
         name: gavel_cluster
+
+- name: Keep the identity that a new venue has made
+  ansible.builtin.import_playbook: identity.yml

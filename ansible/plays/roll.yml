@@ -34,5 +34,8 @@
         or gavel_tuning_cpus | default({}) is changed
         or gavel_tuning_needs_reboot | default(false)
 
+- name: Keep the identity that an upgraded venue has made
+  ansible.builtin.import_playbook: identity.yml
+
 - name: Update the FIX gateways
   ansible.builtin.import_playbook: gateways.yml

@@ -39,6 +39,18 @@ class Filters(unittest.TestCase):
         self.assertEqual(config.with_old_key(new, new), new)
         self.assertRaises(ValueError, config.with_old_key, third, old + new)
 
+    def test_alertmanager_needs_a_receiver_that_notifies_or_the_choice_of_none(self):
+        paging = {"receivers": [{"name": "a"}, {"name": "b", "email_configs": [{"to": "b@c"}]}]}
+        for given in [paging, "none"]:
+            self.expect(preflight.alertmanager_problems(given), "")
+        for silent in [{}, None, {"receivers": [{"name": "none", "email_configs": []}]}]:
+            self.expect(preflight.alertmanager_problems(silent), "no notification")
+
+    def test_the_kept_identity_must_be_that_of_each_host_that_has_one(self):
+        for found, kept in [("a", "a"), ("", "a"), ("a", "")]:
+            self.expect(preflight.tls_problems({"identity_digest": found}, kept), "")
+        self.expect(preflight.tls_problems({"identity_digest": "a"}, "b"), "differs")
+
     def test_inventory_mistakes(self):
         for third, phrase in [
             ({"gavel_node_id": "3", "gavel_address": "2001:db8::3"}, ""),

@@ -12,8 +12,10 @@ ROOT = Path(__file__).parent.parent
 # Matches the sources of secrets: any file read on the controller, and Alertmanager's configuration.
 SOURCE = re.compile(r"(lookup|query)\('(ansible\.builtin\.)?file'|gavel_monitoring_alertmanager")
 # Matches expressions that use a secret but yield only a digest, names, a command or an error text.
-HARMLESS = re.compile(r"hash\('sha256'|gavel_(outdated|key_problems)\(|files \| list|\.validate")
-SECRET_FILE = re.compile(r"\.(key|token)\b")
+HARMLESS = re.compile(
+    r"hash\('sha256'|gavel_(outdated|key_problems)\(|alertmanager_problems|files \| list|\.validate"
+)
+SECRET_FILE = re.compile(r"\.(key|token|pem)\b")
 MODULE = re.compile(r"ansible\.builtin\.|gavel_")
 Task = dict[str, Any]
 
@@ -75,4 +77,5 @@ class Secrets(unittest.TestCase):
         bare = [{key: it[key] for key in it if key not in ["no_log", "diff"]} for it in self.tasks]
         found = {task["name"] for task in bare if leaks(task, self.names)}
         guarded = ["Apply the venue file", "Read the node's keys", "Write the node's keys"]
+        guarded += [f"{verb} the venue's identity" for verb in ["Read", "Write", "Put back"]]
         self.assertEqual(found, {*guarded, "Write the secrets", "Write the files"})

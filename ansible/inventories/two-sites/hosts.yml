@@ -24,6 +24,10 @@ all:
     gavel_cluster_name: two-sites
     # gavel_package: /srv/gavel/gavel_VERSION_amd64.deb
     # gavel_time_sync_sources: [server ntp.example.com iburst]
+    # Who gets the alerts. The value `none` sends no notification.
+    # gavel_monitoring_alertmanager:
+    #   route: { receiver: on-call, group_by: [cluster, alertname] }
+    #   receivers: [{ name: on-call, webhook_configs: [{ url: "https://pager.example.com/gavel" }] }]
     gavel_node_config:
       cluster: { ack: quorum }
       symbol:

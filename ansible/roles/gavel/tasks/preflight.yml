@@ -37,6 +37,7 @@
          + gavel_host | gavel_membership_problems(gavel_listed, gavel_target) | list
          + gavel_host | gavel_version_problems(gavel_version, 'rollback' in gavel_steps) | list
          + (gavel_host | gavel_key_problems(gavel_key) | list if 'files' in gavel_steps else [])
+         + (gavel_host | gavel_tls_problems(gavel_identity_digest) | list if 'files' in gavel_steps else [])
          + (gavel_host | gavel_resource_problems(
               gavel_data_dir, gavel_free_mib_min, gavel_clock_offset_ms_max) | list
             if 'resources' in gavel_steps else []) }}

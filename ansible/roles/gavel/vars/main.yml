@@ -1,5 +1,8 @@
 ---
 gavel_package_dir: /var/cache/gavel
+gavel_identity_file: "{{ (gavel_secrets_dir ~ '/identity.pem') | expanduser }}"
+gavel_identity_digest: >-
+  {{ lookup('file', gavel_identity_file) | gavel_clean | trim | hash('sha256') if gavel_identity_file is file else '' }}
 gavel_ports:
   orders: "{{ gavel_orders_port }}"
   replication: "{{ gavel_replication_port }}"

@@ -5,3 +5,4 @@ gavel_cluster_outage_ms_max: 1000
 gavel_cluster_venue_file: "{{ inventory_dir }}/venue.toml"
 gavel_cluster_venue_reason: venue.yml
 gavel_cluster_venue_cancel_orders: false
+gavel_cluster_venue_loosen: false

@@ -18,6 +18,9 @@ argument_specs:
       gavel_cluster_venue_cancel_orders:
         type: bool
         description: That change may cancel resting orders.
+      gavel_cluster_venue_loosen:
+        type: bool
+        description: That change may replace or bring back a credential, widen a key, or loosen a limit.
   venue: *spec
   verify: *spec
   drill: *spec

@@ -10,6 +10,7 @@
       {{ ['gavel', 'venue', 'apply', '-', '--json', '--reason=' ~ gavel_cluster_venue_reason,
           '--admin=https://' ~ gavel_self.admin, '--ca=/etc/gavel/ca.crt', '--token-file=/etc/gavel/admin.token']
          + (['--cancel-orders'] if gavel_cluster_venue_cancel_orders | bool else [])
+         + (['--loosen'] if gavel_cluster_venue_loosen | bool else [])
          + (['--dry-run'] if ansible_check_mode else []) }}
     stdin: "{{ lookup('ansible.builtin.file', gavel_cluster_venue_file) }}"
   # A module writes its arguments to the host's journal, and the file has the hashes of FIX passwords.

@@ -1,4 +1,9 @@
 ---
+- name: Check that the directory has users
+  ansible.builtin.fail:
+    msg: A directory that serves other hosts needs users. List them in gavel_directory_users.
+  when: gavel_directory_users | length == 0
+
 - name: Install the package
   when: gavel_directory_package != ''
   block:

@@ -20,7 +20,7 @@
 
 - name: Write the configuration
   ansible.builtin.copy:
-    content: "{{ gavel_fix_settings | gavel_to_toml }}"
+    content: "{{ gavel_fix_open_metrics | combine(gavel_fix_settings) | gavel_to_toml }}"
     dest: /etc/gavel/fix.toml
     owner: root
     group: root

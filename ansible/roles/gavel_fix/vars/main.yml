@@ -15,6 +15,7 @@ gavel_fix_tls:
   tls_key: "{{ gavel_fix_etc }}/tls.key"
 gavel_fix_has_client_ca: "{{ (gavel_secrets_dir ~ '/fix/client-ca.crt') | expanduser is file }}"
 gavel_fix_client_ca: "{{ {'client_ca': gavel_fix_etc ~ '/client-ca.crt'} if gavel_fix_has_client_ca else {} }}"
+gavel_fix_open_metrics: "{{ {'open_metrics': true} if 'open_metrics' in gavel_fix_known.stdout | default('') else {} }}"
 gavel_fix_settings: "{{ gavel_fix_tls | combine(gavel_fix_client_ca, gavel_fix_config, gavel_fix_managed) }}"
 
 # Their names on the host, and in the folder of secrets.

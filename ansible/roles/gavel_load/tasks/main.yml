@@ -47,10 +47,19 @@
       diff: false
       loop: "{{ gavel_load_secrets | dict2items }}"
 
+    # The admin API's certificate vouches for the order port's. Status 1 is an unhealthy node.
+    - name: Read the venue's fingerprint
+      ansible.builtin.command:
+        argv: [gavel, status, --json, "--admin=https://{{ gavel_voters[0].admin }}", --ca=ca.crt, --token-file=metrics.token]
+        chdir: "{{ gavel_load_folder.path }}"
+      register: gavel_load_status
+      changed_when: false
+      failed_when: gavel_load_status.rc not in [0, 1]
+
     # Status 1 is an invalid run, whose report says why.
     - name: Run gavel-load
       ansible.builtin.command:
-        argv: "{{ gavel_load_command + gavel_load_flags }}"
+        argv: "{{ gavel_load_command + gavel_load_trust + gavel_load_flags }}"
         chdir: "{{ gavel_load_folder.path }}"
       register: gavel_load_run
       changed_when: true

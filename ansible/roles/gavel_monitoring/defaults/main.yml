@@ -5,9 +5,4 @@ gavel_monitoring_listen: 127.0.0.1:9090
 gavel_monitoring_exporter_port: 9100
 gavel_monitoring_interval: 5s
 gavel_monitoring_retention: 30d
-gavel_monitoring_alertmanager:
-  route:
-    receiver: none
-    group_by: [cluster, alertname]
-  receivers:
-    - name: none
+gavel_monitoring_alertmanager: {}

@@ -19,5 +19,5 @@ argument_specs:
         type: str
         description: How long Prometheus keeps samples.
       gavel_monitoring_alertmanager:
-        type: dict
-        description: Alertmanager's whole configuration. The default sends no notification.
+        type: raw
+        description: Alertmanager's whole configuration, with a receiver; or `none`, to send no notification.

@@ -1,4 +1,9 @@
 ---
+- name: Check that alerts reach a receiver
+  ansible.builtin.fail:
+    msg: "{{ gavel_monitoring_alertmanager | gavel_alertmanager_problems | join }}"
+  when: gavel_monitoring_is_server and gavel_monitoring_alertmanager | gavel_alertmanager_problems | list != []
+
 # Not started by the packages, which would listen on every address.
 - name: Install the packages
   ansible.builtin.apt:

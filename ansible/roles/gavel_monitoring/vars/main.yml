@@ -11,6 +11,12 @@ gavel_monitoring_arguments:
     --web.listen-address={{ gavel_monitoring_listen }}
     --storage.tsdb.retention.time={{ gavel_monitoring_retention }}
   prometheus-alertmanager: --web.listen-address=127.0.0.1:9093 --cluster.listen-address=
+gavel_monitoring_silent:
+  route:
+    receiver: none
+    group_by: [cluster, alertname]
+  receivers:
+    - name: none
 gavel_monitoring_files:
   gavel-ca.crt:
     content: "{{ lookup('file', gavel_secrets_dir ~ '/ca.crt') | gavel_clean }}"
@@ -24,6 +30,8 @@ gavel_monitoring_files:
     content: "{{ lookup('template', 'prometheus.yml.j2') }}"
     validate: promtool check config %s
   alertmanager.yml:
-    content: "{{ gavel_monitoring_alertmanager | to_nice_yaml }}"
+    content: >-
+      {{ (gavel_monitoring_silent if gavel_monitoring_alertmanager == 'none' else gavel_monitoring_alertmanager)
+         | to_nice_yaml }}
     validate: amtool check-config %s
     secret: true

@@ -13,7 +13,13 @@ argument_specs:
         description: A built-in topology, such as `appliance`, or a mapping with the keys of a topology file.
       gavel_node_archive_dir:
         type: str
-        description: The folder of the order archive, as an absolute path. Empty for no archive.
+        description: The folder of the order archive, as an absolute path. "off", in quotes, for no archive.
+      gavel_node_backup_time:
+        type: str
+        description: When each host makes a backup in /var/backups/gavel, as systemd's OnCalendar.
+      gavel_node_backups_kept:
+        type: int
+        description: How many of those backups a host keeps. With 0 it makes none.
       gavel_node_flags:
         type: list
         elements: str

@@ -13,7 +13,7 @@
     path: "{{ gavel_node_settings.archive.dir }}"
     follow: true
   register: gavel_node_archive_folder
-  when: gavel_node_settings.archive.dir | default('') != ''
+  when: gavel_node_has_archive_dir
 
 # A folder that members share through its group keeps its owner and mode. Otherwise the hosts would
 # take it from each other, and a file server may refuse root the change.
@@ -25,8 +25,29 @@
     group: gavel
     mode: "0750"
   when:
-    - gavel_node_settings.archive.dir | default('') != ''
+    - gavel_node_has_archive_dir
     - gavel_node_archive_folder.stat.mode | default('') is not match('[23].7')
+
+- name: Create the folders for the settings of the daily backup
+  ansible.builtin.file:
+    path: /etc/systemd/system/{{ item }}.d
+    state: directory
+    mode: "0755"
+  loop: "{{ gavel_node_backup_settings | list }}"
+
+# A release without these units ignores the files.
+- name: Schedule the daily backup
+  ansible.builtin.copy:
+    content: "# Managed by Ansible.\n{{ gavel_node_backup_settings[item] }}"
+    dest: /etc/systemd/system/{{ item }}.d/ansible.conf
+    mode: "0644"
+  loop: "{{ gavel_node_backup_settings | list }}"
+  register: gavel_node_scheduled
+
+- name: Put the schedule in force  # noqa: no-handler
+  ansible.builtin.systemd_service:
+    daemon_reload: true
+  when: gavel_node_scheduled is changed
 
 - name: Write the secrets
   ansible.builtin.copy:

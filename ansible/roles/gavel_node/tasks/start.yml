@@ -47,6 +47,18 @@
         - gavel_host.loader_enabled and not gavel_node_needs_loader
         - gavel_version | default(gavel_host.version, true) is not match('0\.[0-4]\.')
 
+    # Nodes that all lack the file would make a new identity, which no firm trusts.
+    - name: Put back the venue's identity
+      ansible.builtin.copy:
+        content: "{{ lookup('file', gavel_identity_file) | gavel_clean }}"
+        dest: "{{ gavel_data_dir }}/identity.pem"
+        owner: gavel
+        group: gavel
+        mode: "0600"
+        force: false
+      diff: false
+      when: "'files' in gavel_steps and gavel_identity_file is file"
+
     - name: Start the service
       ansible.builtin.systemd_service:
         name: gavel

@@ -24,8 +24,17 @@ gavel_node_managed:
     users:
       - { name: admin, role: admin, token_file: /etc/gavel/admin.token }
       - { name: metrics, role: viewer, token_file: /etc/gavel/metrics.token }
-# Without an archive the section is left out, because older releases do not know it.
+# With an empty folder the section is left out, and the package chooses.
 gavel_node_archive: "{{ {'archive': {'dir': gavel_node_archive_dir}} if gavel_node_archive_dir else {} }}"
+gavel_node_has_archive_dir: "{{ gavel_node_settings.archive.dir | default('') not in ['', 'off'] }}"
+gavel_node_backup_settings:
+  gavel-backup.service: |
+    [Service]
+    Environment="GAVEL_DATA_DIR={{ gavel_data_dir }}" GAVEL_BACKUPS_KEPT={{ gavel_node_backups_kept }}
+  gavel-backup.timer: |
+    [Timer]
+    OnCalendar=
+    OnCalendar={{ gavel_node_backup_time }}
 gavel_node_gateway_user:
   admin:
     users:

@@ -16,6 +16,8 @@ use std::time::Instant;
 /// The hosts of the inventory `three-nodes`.
 pub(crate) const NODES: RangeInclusive<u8> = 1..=3;
 pub(crate) const CONFIRM: &str = "-e gavel_confirm=three-nodes";
+/// A file in the inventory that exists while the client must use no TLS.
+const PLAINTEXT: &str = "client.plaintext";
 /// Creates fake /proc and /sys files for tuning, because the hosts share this machine's kernel.
 pub(crate) const MADE_UP_KERNEL: &str = "mkdir /srv/kernel && cd /srv/kernel &&
     mkdir -p proc/sys/vm sys/devices/system/cpu &&
@@ -141,6 +143,7 @@ impl Lab {
             "gavel_timeout_s": 300,
             "gavel_tuning_root": "/srv/kernel",
             "gavel_time_sync_set_clock": false,
+            "gavel_monitoring_alertmanager": "none",
         });
         if self.is_short {
             variables["gavel_monitoring_enabled"] = false.into();
@@ -156,7 +159,13 @@ impl Lab {
         fs::write(self.inventory.join("hosts.yml"), text + SMALL_NODES)?;
         self.select(package)?;
         self.play("secrets.yml")?;
-        self.add_client_key(2)
+        self.add_client_key(2)?;
+        // The releases without this script have no TLS. Their keys keep plain text in an upgrade.
+        let files = output(Command::new("dpkg-deb").arg("--contents").arg(&package.path))?;
+        if !files.contains("usr/lib/gavel/set-up") {
+            fs::write(self.inventory.join(PLAINTEXT), "")?;
+        }
+        Ok(())
     }
 
     /// Writes a file of the inventory.
@@ -179,6 +188,9 @@ impl Lab {
         entry["key"][0]["id"] = id.into();
         entry["key"][0]["name"] = format!("client-{id}").into();
         fs::rename(made, self.inventory.join("client.key"))?;
+        if self.inventory.join(PLAINTEXT).exists() {
+            fs::remove_file(self.inventory.join(PLAINTEXT))?;
+        }
         let mut keys =
             File::options().append(true).open(self.inventory.join("secrets/keys.toml"))?;
         Ok(write!(keys, "\n{entry}")?)
@@ -201,6 +213,7 @@ impl Lab {
         let mut watch = self.hosts.controller(self.binaries.join("gavel"));
         watch.args(["drill", "watch", "--orders", "--json", "--connect", &nodes.join(",")]);
         watch.arg("--key").arg(self.inventory.join("client.key"));
+        watch.args(self.inventory.join(PLAINTEXT).exists().then_some("--plaintext"));
         watch
             .args(["--rate", if self.is_short { "100" } else { "500" }, "--"])
             .arg(self.ansible.programs.join("ansible-playbook"));

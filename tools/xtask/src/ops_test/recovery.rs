@@ -30,8 +30,13 @@ pub(super) fn backup_and_restore(lab: &Lab) -> Result<()> {
         fs::write(archive("damaged"), bytes)?;
         super::refusals::expect(lab, &restore("damaged"), &["No node was stopped"])?;
     }
+    let identities = || lab.on_nodes("cat /var/lib/gavel/identity.pem");
+    let identity = identities()?;
+    lab.on_nodes("systemctl start gavel-backup && ls /var/backups/gavel/daily-*/manifest.json")?;
     lab.on_nodes(ERASE)?;
     let restored = state(&lab.play(&restore("good"))?)?;
+    ensure!(identities()? == identity, "the restored venue has another TLS identity");
+    lab.on_nodes("gavel data archive ls /var/lib/gavel-archive/set-aside-*")?;
     eprintln!("    saved {saved}, restored {restored}");
     ensure!(saved == restored, "the restored state differs");
     // The backup was made while the client had resting orders, which must be back.
