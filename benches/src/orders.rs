@@ -1,7 +1,7 @@
 //! Orders to a node: one at a time, pipelined, or at a fixed rate.
 
 use anyhow::{Context, Result};
-use gavel_client::{Client, ClientConfig, Event, Order};
+use gavel_client::{Client, ClientConfig, Encryption, Event, Order};
 use gavel_command::pause::pause;
 use gavel_lab::load::{Answer, OpenLoop, Schedule, Sessions};
 use gavel_types::{
@@ -51,16 +51,17 @@ impl Flow {
         let mut config = ClientConfig::new(first, SessionUuid([number; 16]));
         config.addrs = addresses.to_vec();
         config.in_flight_max = in_flight_max;
-        Self::connect(config)
+        Self::connect(config, Encryption::Plaintext)
     }
 
     /// As [`Flow::open`], with all settings of the client.
     ///
     /// # Errors
     /// If no node accepts the session.
-    pub fn connect(config: ClientConfig) -> Result<Self> {
+    pub fn connect(config: ClientConfig, encryption: Encryption) -> Result<Self> {
         let in_flight_max = config.in_flight_max;
         let mut client = Client::connect(config)?;
+        client.set_encryption(encryption);
         client.use_schema_6();
         let began = Instant::now();
         while !client.is_established() {

@@ -67,6 +67,6 @@ pub use state_machine::{AuditedOrder, BadState, Machine, StateSink, StateSource,
 pub use symbol_move::{MoveRefusal, MoveRow};
 pub use transport::{
     BATCH_PACKETS_MAX, BATCH_SENDS_MAX, BatchedSend, Deadline, Egress, Ingress, IngressEvent,
-    Lines, Received, Sent,
+    Lines, Origin, Protocol, Received, Sent,
 };
 pub use venue_amendment::{Additions, Amendment, BustedFill, HaltCause, SymbolState};

@@ -5,7 +5,8 @@
 //! releases it only after the writing agent confirms that it will not send again.
 
 use crate::{AT_ONCE, Now};
-use gavel_types::{ConnId, FeedChannel, Nanos};
+use core::net::{IpAddr, Ipv4Addr};
+use gavel_types::{ConnId, FeedChannel, Nanos, VenueFingerprint};
 
 /// What happened at the reading half.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,6 +27,35 @@ pub enum Received {
     Empty,
     /// The peer closed or reset the connection. Nothing can be sent to it either.
     Closed,
+}
+
+/// What carries a connection's frames.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Protocol {
+    /// The client has sent nothing yet. Bytes are sent as plain text.
+    Unknown,
+    Plain,
+    /// A TLS handshake is under way. Bytes that are sent are dropped.
+    Handshake,
+    /// TLS, in which the node has shown the certificate with this fingerprint.
+    Tls(VenueFingerprint),
+}
+
+/// Where a connection comes from, and how.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Origin {
+    pub address: IpAddr,
+    /// The client is on the node's own host, so its bytes cross no network.
+    pub is_local: bool,
+    pub protocol: Protocol,
+}
+
+impl Origin {
+    pub const LOOPBACK: Self = Self {
+        address: IpAddr::V4(Ipv4Addr::LOCALHOST),
+        is_local: true,
+        protocol: Protocol::Plain,
+    };
 }
 
 /// The reading half. It has a monotone clock of its own for the arrival of bytes.
@@ -54,6 +84,24 @@ pub trait Ingress {
     /// Closes the connection and frees its slot. Call it once the writing half is done with the
     /// connection.
     fn release(&mut self, conn: ConnId);
+
+    /// The origin of a connection that is not released. Its protocol changes only in
+    /// [`Ingress::recv`] and [`Ingress::take_news`].
+    fn origin(&self, _: ConnId) -> Origin {
+        Origin::LOOPBACK
+    }
+
+    /// True if [`Ingress::take_news`] has something to take. It reads only links of the control
+    /// plane, so it need not be asked in every turn.
+    fn has_news(&self) -> bool {
+        false
+    }
+
+    /// A connection that is to be read again without a Readable event, such as after a step of its
+    /// handshake. It may have been released.
+    fn take_news(&mut self) -> Option<ConnId> {
+        None
+    }
 }
 
 /// The latest time at which bytes may be sent. The I/O layer checks it on its own clocks
@@ -93,7 +141,9 @@ pub struct BatchedSend<'a> {
 
 /// The writing half.
 pub trait Egress {
-    /// Hands bytes to the wire. Never blocks.
+    /// Hands bytes to the wire. Never blocks. The port may have committed itself to the first byte
+    /// that it has not taken, so the connection's next send must begin with that byte. All frames
+    /// begin with the same one.
     fn send(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent;
 
     /// As [`Egress::send`] for up to [`BATCH_SENDS_MAX`] different connections, in this order.
@@ -107,6 +157,16 @@ pub trait Egress {
 
     /// Sends FIN after the bytes already sent. No more bytes will follow.
     fn finish(&mut self, conn: ConnId);
+
+    /// As [`Ingress::has_news`].
+    fn has_news(&self) -> bool {
+        false
+    }
+
+    /// Does a bounded part of the port's own work, such as sending a handshake. Returns how much.
+    fn take_news(&mut self) -> usize {
+        0
+    }
 }
 
 /// The most datagrams of one [`Lines::send_batch`].

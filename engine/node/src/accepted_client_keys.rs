@@ -2,12 +2,13 @@
 
 use crate::events::event;
 use gavel_api::Refusals;
+use gavel_config::Port;
 use gavel_contract::SessionKey;
 use gavel_io::thread_wakeup::Unparker;
-use gavel_pipeline::{LogonFault, RefusedLogon};
-use gavel_types::Term;
+use gavel_pipeline::{LogonFault, Plaintext, RefusedLogon};
+use gavel_types::{Feature, Term};
 use gavel_venue::VenueState;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::time::{Duration, Instant};
@@ -25,6 +26,9 @@ pub(crate) struct Admitted {
     pub(crate) term: Term,
     /// The valid keys, by public key.
     pub(crate) keys: BTreeMap<[u8; 32], SessionKey>,
+    /// The ids of the valid keys that need TLS from another host. `plaintext` sums the others up.
+    pub(crate) tls_only: BTreeSet<u64>,
+    pub(crate) plaintext: Plaintext,
     /// The name of every key, even a revoked one, by id. `by_public_key` gives each key's id.
     pub(crate) names: BTreeMap<u64, String>,
     by_public_key: BTreeMap<[u8; 32], u64>,
@@ -34,7 +38,20 @@ impl Admitted {
     pub(crate) fn of(venue: &VenueState) -> Self {
         let mut admitted = Self { is_required: venue.requires_keys(), ..Self::default() };
         venue.keys.values().for_each(|key| admitted.add(&key.key, !key.is_revoked));
+        let tls_only = venue.keys.values().filter(|key| key.needs_tls && !key.is_revoked);
+        admitted.tls_only = tls_only.map(|it| it.key.identity.key_id).collect();
+        if venue.rules.has(Feature::Tls) {
+            let is_all = admitted.tls_only.len() == admitted.keys.len();
+            admitted.plaintext = if is_all { Plaintext::NoKey } else { Plaintext::SomeKeys };
+        }
         admitted
+    }
+
+    /// The names of the valid keys that may log on from another host without TLS.
+    pub(crate) fn plaintext_keys(&self) -> Vec<String> {
+        let ids = self.keys.values().map(|key| key.identity.key_id);
+        let ids: BTreeSet<_> = ids.filter(|id| !self.tls_only.contains(id)).collect();
+        ids.iter().map(|id| self.names[id].clone()).collect()
     }
 
     pub(crate) fn of_file(keys: &[SessionKey], is_required: bool) -> Self {
@@ -53,11 +70,29 @@ impl Admitted {
         self.keys.extend(is_valid.then(|| (key.public_key, key.clone())));
     }
 
-    /// A sentence that says why a logon was refused, and names the client's key.
-    pub(crate) fn explain(
-        &self,
-        RefusedLogon { public_key, session, cause }: &RefusedLogon,
-    ) -> String {
+    /// A sentence that says why a logon was refused, and names the client's address and key.
+    pub(crate) fn explain(&self, refused: &RefusedLogon) -> String {
+        let (address, public_key, session, cause) = match refused {
+            RefusedLogon::Claim { address, public_key, session, cause } => {
+                (address, public_key, session, cause)
+            }
+            RefusedLogon::NoKey(address) if self.is_required => {
+                return format!("a logon from {address} is refused: it has no key");
+            }
+            RefusedLogon::NoKey(address) => {
+                let fix = Port::Orders.how_to_get_credentials();
+                return format!("a logon from {address} is refused: other hosts need a key. {fix}");
+            }
+            RefusedLogon::UnwantedKey(address) => {
+                return format!("a logon from {address} is refused: the venue takes no keys");
+            }
+            RefusedLogon::GaveWay(address) => {
+                return format!(
+                    "the order port is full, and {address} has the most connections without a \
+                     session: its oldest is closed"
+                );
+            }
+        };
         let valid = self.keys.get(public_key).map(|key| &key.identity.key_id);
         let known = valid.or_else(|| self.by_public_key.get(public_key));
         let digits = || gavel_text::hex(&public_key[..]);
@@ -67,8 +102,11 @@ impl Admitted {
             LogonFault::UnknownKey => "is unknown",
             LogonFault::OtherSession => "may not open that session",
             LogonFault::BadSignature => "has not signed this connection's challenge",
+            LogonFault::NeedsTls => {
+                "needs TLS. Update the client, or run `gavel venue key change KEY --plaintext`"
+            }
         };
-        format!("session {session} is refused: key {key} {why}")
+        format!("session {session} from {address} is refused: key {key} {why}")
     }
 }
 

@@ -46,6 +46,7 @@ mod poll_with_deadline;
 mod run;
 mod start;
 mod venue;
+pub mod venue_identity;
 pub mod void_poison_record;
 
 pub use accepted_client_keys::log_refusal;

@@ -3,8 +3,9 @@
 //! Terms: a *claim* is a client's identity with its signature.
 //! Inputs -> outputs: `gateway_to_authenticator` -> `authenticator_to_gateway`.
 //! Invariants: every request is answered. A claim is accepted only if a configured key signed this
-//! connection's challenge, for this session and message, and may open this session. If a key loses
-//! that right, the gateway is told before any other answer is sent.
+//! connection's challenge, for this session and message, and may open this session. From another
+//! host it must come inside TLS, unless its key may use plain text. If a key loses one of those
+//! rights, the gateway is told before any other answer is sent.
 //! Limits: [`CLAIMS_PER_CYCLE`]; the rings.
 //! Not here: cryptography (the `Verifier` port); what a key may do in a session (the machine).
 //!
@@ -12,14 +13,15 @@
 //! housekeeping thread. A challenge is derived from the connection and a
 //! per-process secret.
 
-use crate::connection_events::{FromAuthenticator, ToAuthenticator};
+use crate::connection_events::{FromAuthenticator, Plaintext, ToAuthenticator};
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use gavel_contract::{Agent, Now, SessionKey, Verifier};
+use core::net::IpAddr;
+use gavel_contract::{Agent, Now, Origin, Protocol, SessionKey, Verifier};
 use gavel_link::{Reader, Writer};
 use gavel_types::{ConnId, FirmId, Identity, SessionUuid, Term};
 use gavel_wire::acceptor::Claim;
-use gavel_wire::credentials::{Signed, signed_bytes};
+use gavel_wire::credentials::{Signed, bound_to, signed_bytes};
 
 /// Most requests answered in one duty cycle.
 pub const CLAIMS_PER_CYCLE: usize = 16;
@@ -41,6 +43,8 @@ pub struct Authenticator<V> {
     keys: Vec<SessionKey>,
     /// The session ids to which keys are tied, each with the firm of such a key.
     reserved: BTreeSet<(SessionUuid, FirmId)>,
+    /// The ids of the keys that may not log on from another host in plain text.
+    tls_only: BTreeSet<u64>,
     verifier: V,
     /// The latest grant for each connection slot.
     grants: BTreeMap<u32, Grant>,
@@ -48,18 +52,29 @@ pub struct Authenticator<V> {
     withdrawn: Vec<ConnId>,
     /// Whether keys are required, until the gateway is told.
     required: Option<bool>,
+    /// Who may use plain text, until the gateway is told.
+    plaintext: Option<Plaintext>,
     /// The term for which the keys are current, until the gateway is told.
     current: Option<Term>,
     /// The refusals of the last duty cycle.
     refused: Vec<RefusedLogon>,
 }
 
-/// A claim that was refused.
+/// A client that did not get a session, with its address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RefusedLogon {
-    pub public_key: [u8; 32],
-    pub session: SessionUuid,
-    pub cause: LogonFault,
+pub enum RefusedLogon {
+    Claim {
+        address: IpAddr,
+        public_key: [u8; 32],
+        session: SessionUuid,
+        cause: LogonFault,
+    },
+    /// Its logon had no key, and needed one.
+    NoKey(IpAddr),
+    /// Its logon had a key, and the venue takes none.
+    UnwantedKey(IpAddr),
+    /// It had not logged on when the port was full, and gave way to another.
+    GaveWay(IpAddr),
 }
 
 /// Why a claim was refused.
@@ -69,8 +84,10 @@ pub enum LogonFault {
     UnknownKey,
     /// The key may not open this session.
     OtherSession,
-    /// The signature is not the key's, or not for this connection's challenge.
+    /// The signature is not the key's, or not for this connection's challenge and certificate.
     BadSignature,
+    /// It came from another host in plain text, which the key may not use.
+    NeedsTls,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -79,6 +96,8 @@ struct Grant {
     public_key: [u8; 32],
     session: SessionUuid,
     identity: Identity,
+    /// The connection crosses a network in plain text.
+    is_exposed: bool,
 }
 
 impl Grant {
@@ -110,10 +129,12 @@ impl<V: Verifier> Authenticator<V> {
             links,
             keys: Vec::new(),
             reserved: BTreeSet::new(),
+            tls_only: BTreeSet::new(),
             verifier,
             grants,
             withdrawn,
             required: None,
+            plaintext: None,
             current: None,
             refused,
         };
@@ -135,6 +156,17 @@ impl<V: Verifier> Authenticator<V> {
         self.keys = keys;
     }
 
+    /// Replaces the ids of the keys that need TLS. Their connections in plain text from other hosts
+    /// end. `plaintext` sums the other keys up for the gateway.
+    pub fn require_tls(&mut self, key_ids: BTreeSet<u64>, plaintext: Plaintext) {
+        let has_lapsed =
+            |grant: &Grant| grant.is_exposed && key_ids.contains(&grant.identity.key_id);
+        let lapsed = self.grants.extract_if(.., |_, grant| has_lapsed(grant));
+        self.withdrawn.extend(lapsed.map(|(_, grant)| grant.conn));
+        self.tls_only = key_ids;
+        self.plaintext = Some(plaintext);
+    }
+
     /// Has the gateway turn authentication on or off.
     pub fn require(&mut self, is_on: bool) {
         self.required = Some(is_on);
@@ -145,7 +177,7 @@ impl<V: Verifier> Authenticator<V> {
         self.current = Some(term);
     }
 
-    /// The claims that the last duty cycle refused.
+    /// The refusals of the last duty cycle.
     #[must_use]
     pub fn refused(&self) -> &[RefusedLogon] {
         &self.refused
@@ -161,7 +193,10 @@ impl<V: Verifier> Authenticator<V> {
     /// waits for room in the ring.
     #[must_use]
     pub fn has_backlog(&self) -> bool {
-        self.is_withdrawing() || self.current.is_some() || self.links.questions.peek().is_some()
+        self.is_withdrawing()
+            || self.plaintext.is_some()
+            || self.current.is_some()
+            || self.links.questions.peek().is_some()
     }
 
     /// True if the claim would begin a session to whose id only other firms' keys are tied. Who may
@@ -178,26 +213,42 @@ impl<V: Verifier> Authenticator<V> {
         claim.message == Signed::Negotiate && is_reserved && !is_own
     }
 
-    fn identify(&mut self, conn: ConnId, claim: &Claim) -> Option<Identity> {
-        let public_key = &claim.credentials.public_key;
-        let refusal = |cause| RefusedLogon { public_key: *public_key, session: claim.uuid, cause };
-        let identity = entitled(&self.keys, public_key, claim.uuid);
-        let Some(identity) = identity.filter(|_| !self.takes_reserved_id(claim)) else {
-            let is_known = self.keys.binary_search_by_key(public_key, |key| key.public_key).is_ok();
-            self.refused.push(refusal(if is_known {
-                LogonFault::OtherSession
-            } else {
-                LogonFault::UnknownKey
-            }));
-            return None;
-        };
+    fn identify(&mut self, conn: ConnId, claim: &Claim, origin: Origin) -> Option<Identity> {
+        match self.grant(conn, claim, origin) {
+            Ok(grant) => {
+                self.grants.insert(conn.0 as u32, grant);
+                Some(grant.identity)
+            }
+            Err(cause) => {
+                let address = origin.address;
+                let public_key = claim.credentials.public_key;
+                let session = claim.uuid;
+                self.refused.push(RefusedLogon::Claim { address, public_key, session, cause });
+                None
+            }
+        }
+    }
+
+    fn grant(&self, conn: ConnId, claim: &Claim, origin: Origin) -> Result<Grant, LogonFault> {
+        let public_key = claim.credentials.public_key;
+        if self.keys.binary_search_by_key(&public_key, |key| key.public_key).is_err() {
+            return Err(LogonFault::UnknownKey);
+        }
+        let identity = entitled(&self.keys, &public_key, claim.uuid)
+            .filter(|_| !self.takes_reserved_id(claim))
+            .ok_or(LogonFault::OtherSession)?;
+        let venue = if let Protocol::Tls(venue) = origin.protocol { Some(venue) } else { None };
         let nonce = self.verifier.challenge(conn);
-        let bytes = signed_bytes(&nonce, claim.uuid, claim.timestamp, claim.message);
-        let is_signed = self.verifier.is_signed(public_key, &bytes, &claim.credentials.signature);
-        let grant = Grant { conn, public_key: *public_key, session: claim.uuid, identity };
-        self.grants.extend(is_signed.then_some((conn.0 as u32, grant)));
-        self.refused.extend((!is_signed).then(|| refusal(LogonFault::BadSignature)));
-        is_signed.then_some(identity)
+        let signed = signed_bytes(&nonce, claim.uuid, claim.timestamp, claim.message);
+        let signature = &claim.credentials.signature;
+        if !bound_to(venue, &signed, |it| self.verifier.is_signed(&public_key, it, signature)) {
+            return Err(LogonFault::BadSignature);
+        }
+        let is_exposed = !origin.is_local && venue.is_none();
+        if is_exposed && self.tls_only.contains(&identity.key_id) {
+            return Err(LogonFault::NeedsTls);
+        }
+        Ok(Grant { conn, public_key, session: claim.uuid, identity, is_exposed })
     }
 }
 
@@ -211,6 +262,10 @@ impl<V: Verifier> Agent for Authenticator<V> {
         self.refused.clear();
         if let Some(is_on) = self.required.take_if(|_| self.links.answers.has_room(1)) {
             self.links.answers.push(FromAuthenticator::Required(is_on));
+            answered += 1;
+        }
+        if let Some(plaintext) = self.plaintext.take_if(|_| self.links.answers.has_room(1)) {
+            self.links.answers.push(FromAuthenticator::Plaintext(plaintext));
             answered += 1;
         }
         if let Some(term) = self.current.take_if(|_| self.links.answers.has_room(1)) {
@@ -228,15 +283,21 @@ impl<V: Verifier> Agent for Authenticator<V> {
             && self.links.answers.has_room(1)
         {
             let Some(question) = self.links.questions.pop() else { break };
-            let answer = match question {
+            match question {
                 ToAuthenticator::Challenge { conn } => {
-                    FromAuthenticator::Challenge { conn, nonce: self.verifier.challenge(conn) }
+                    let nonce = self.verifier.challenge(conn);
+                    self.links.answers.push(FromAuthenticator::Challenge { conn, nonce });
                 }
-                ToAuthenticator::Verify { conn, claim } => {
-                    FromAuthenticator::Verified { conn, identity: self.identify(conn, &claim) }
+                ToAuthenticator::Verify { conn, claim, origin } => {
+                    let identity = self.identify(conn, &claim, origin);
+                    self.links.answers.push(FromAuthenticator::Verified { conn, identity });
                 }
-            };
-            self.links.answers.push(answer);
+                ToAuthenticator::NoKey(address) => self.refused.push(RefusedLogon::NoKey(address)),
+                ToAuthenticator::UnwantedKey(from) => {
+                    self.refused.push(RefusedLogon::UnwantedKey(from));
+                }
+                ToAuthenticator::GaveWay(from) => self.refused.push(RefusedLogon::GaveWay(from)),
+            }
             answered += 1;
         }
         answered
@@ -247,7 +308,7 @@ impl<V: Verifier> Agent for Authenticator<V> {
 mod tests {
     use super::*;
     use gavel_link::ring;
-    use gavel_types::{KeyRole, Nanos, SessionUuid};
+    use gavel_types::{KeyRole, Nanos, SessionUuid, VenueFingerprint};
     use gavel_wire::client::Credentials;
 
     /// A fake verifier whose signature is a weighted sum of the key and the message.
@@ -297,11 +358,59 @@ mod tests {
         Claim { uuid, timestamp, message, credentials }
     }
 
+    fn cause(agent: &Authenticator<Sum>) -> Option<LogonFault> {
+        match agent.refused().last()? {
+            RefusedLogon::Claim { cause, .. } => Some(*cause),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn with_one_key() -> Authenticator<Sum> {
+        let links = AuthenticatorLinks { questions: ring(2).1, answers: ring(2).0 };
+        Authenticator::new(vec![key(9, KeyRole::Trade, &[])], links, Sum)
+    }
+
+    fn remote(protocol: Protocol) -> Origin {
+        Origin { address: [192, 0, 2, 1].into(), is_local: false, protocol }
+    }
+
+    #[test]
+    fn a_signature_holds_only_for_the_certificate_that_the_client_saw() {
+        let [own, relay] = [1, 2].map(|byte| VenueFingerprint([byte; 32]));
+        let mut agent = with_one_key();
+        for (seen, protocol, is_valid) in [
+            (Some(own), Protocol::Tls(own), true),
+            (Some(relay), Protocol::Tls(own), false),
+            (Some(relay), Protocol::Plain, false),
+            (None, Protocol::Tls(own), false),
+        ] {
+            let mut claim = claim(9, UUID, Signed::Negotiate);
+            let signed = signed_bytes(&Sum.challenge(CONN), UUID, claim.timestamp, claim.message);
+            claim.credentials.signature = bound_to(seen, &signed, |it| sign(&[9; 32], it));
+            assert_eq!(agent.identify(CONN, &claim, remote(protocol)).is_some(), is_valid);
+        }
+    }
+
+    #[test]
+    fn plain_text_from_another_host_ends_with_the_keys_right_to_it() {
+        let claim = claim(9, UUID, Signed::Negotiate);
+        let mut agent = with_one_key();
+        assert!(agent.identify(CONN, &claim, remote(Protocol::Plain)).is_some());
+        agent.require_tls([9].into(), Plaintext::NoKey);
+        assert_eq!(core::mem::take(&mut agent.withdrawn), [CONN]);
+        assert!(agent.identify(CONN, &claim, remote(Protocol::Plain)).is_none());
+        assert_eq!(cause(&agent), Some(LogonFault::NeedsTls));
+        assert!(agent.identify(CONN, &claim, Origin::LOOPBACK).is_some());
+        agent.require_tls([9].into(), Plaintext::NoKey);
+        assert_eq!(agent.withdrawn, []);
+    }
+
     #[test]
     fn a_grant_is_revoked_when_its_key_loses_rights() {
         let trader = key(9, KeyRole::Trade, &[]);
+        let identity = trader.identity;
         let grant =
-            Grant { conn: CONN, public_key: [9; 32], session: UUID, identity: trader.identity };
+            Grant { conn: CONN, public_key: [9; 32], session: UUID, identity, is_exposed: false };
         for (now, holds) in [
             (key(9, KeyRole::Trade, &[UUID]), true),
             (key(9, KeyRole::Admin, &[]), true),
@@ -328,7 +437,9 @@ mod tests {
         ];
         let links = AuthenticatorLinks { questions: ring(2).1, answers: ring(2).0 };
         let mut agent = Authenticator::new(keys, links, Sum);
-        let mut may = |byte, uuid| agent.identify(CONN, &claim(byte, uuid, Signed::Negotiate));
+        let mut may = |byte, uuid| {
+            agent.identify(CONN, &claim(byte, uuid, Signed::Negotiate), Origin::LOOPBACK)
+        };
         assert_eq!([1, 2, 3, 4].map(|it| may(it, UUID).is_some()), [true, true, false, false]);
         assert!(may(3, SessionUuid([8; 16])).is_some());
     }
@@ -354,7 +465,7 @@ mod tests {
             (CONN, claim(4, SessionUuid([8; 16]), Signed::Establish), admin),
         ];
         for (conn, claim, _) in cases {
-            ask.push(ToAuthenticator::Verify { conn, claim });
+            ask.push(ToAuthenticator::Verify { conn, claim, origin: Origin::LOOPBACK });
         }
         ask.push(ToAuthenticator::Challenge { conn: CONN });
         let now = Now { mono: Nanos(0), utc: Nanos(0) };
@@ -375,11 +486,10 @@ mod tests {
         assert_eq!(told.pop(), Some(FromAuthenticator::Withdrawn { conn: CONN }));
         let trader = Some(Identity { key_id: 3, role: KeyRole::Trade });
         for (claim, identity) in [(good, None), (claim(3, UUID, Signed::Negotiate), trader)] {
-            ask.push(ToAuthenticator::Verify { conn: CONN, claim });
+            ask.push(ToAuthenticator::Verify { conn: CONN, claim, origin: Origin::LOOPBACK });
             assert_eq!(agent.duty_cycle(now), 1);
             assert_eq!(told.pop(), Some(FromAuthenticator::Verified { conn: CONN, identity }));
-            let cause = agent.refused().first().map(|refusal| refusal.cause);
-            assert_eq!(cause, identity.is_none().then_some(LogonFault::UnknownKey));
+            assert_eq!(cause(&agent), identity.is_none().then_some(LogonFault::UnknownKey));
         }
     }
 }

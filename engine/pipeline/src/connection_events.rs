@@ -4,6 +4,8 @@
 //! Terms: a *schema numbering* is the set of message codes of a client's protocol version; *intake*
 //! is the acceptance of new commands; a *claim* is a client's identity with its signature.
 
+use core::net::IpAddr;
+use gavel_contract::Origin;
 use gavel_types::{
     AckRule, Command, CommandKind, ConnId, EstablishmentRejectCode, Identity, Nanos,
     NegotiationRejectCode, NodeId, SeqNo, SessionSlot, SessionUuid, Term, TerminationCode,
@@ -105,7 +107,23 @@ pub enum ToAuthenticator {
     /// Request the challenge for this connection.
     Challenge { conn: ConnId },
     /// Verify a client's signed claim.
-    Verify { conn: ConnId, claim: Claim },
+    Verify { conn: ConnId, claim: Claim, origin: Origin },
+    /// For the operator: a logon from this address had no key, and needed one.
+    NoKey(IpAddr),
+    /// For the operator: a logon from this address had a key, and the venue takes none.
+    UnwantedKey(IpAddr),
+    /// For the operator: a connection from this address had not logged on, and gave way to another.
+    GaveWay(IpAddr),
+}
+
+/// Which clients on other hosts may log on without TLS.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Plaintext {
+    /// All: the venue's matching rules are older than TLS.
+    #[default]
+    All,
+    SomeKeys,
+    NoKey,
 }
 
 /// Authenticator to gateway.
@@ -123,9 +141,12 @@ pub enum FromAuthenticator {
         identity: Option<Identity>,
     },
     /// The key that authenticated this connection has lost rights that it had then.
-    Withdrawn { conn: ConnId },
+    Withdrawn {
+        conn: ConnId,
+    },
     /// Authentication is turned on or off.
     Required(bool),
+    Plaintext(Plaintext),
     /// Later answers rest on keys that have every change from before this term.
     Current(Term),
 }

@@ -18,8 +18,6 @@ pub struct GatewayCounts {
     pub received_bytes: u64,
     /// Connections that were ended because their client read too slowly.
     pub slow_readers: u64,
-    /// Logons that were refused for having no key where one is required, or one where none is.
-    pub wrong_logons: u64,
     /// How often a connection lost its place because its backlog exceeded the quota.
     pub backlogs: u64,
     /// Reads that the transport announced only after a later arrival had been sequenced.
@@ -148,5 +146,13 @@ impl<P: Egress> Egress for CountingPort<P> {
 
     fn finish(&mut self, conn: ConnId) {
         self.port.finish(conn);
+    }
+
+    fn has_news(&self) -> bool {
+        self.port.has_news()
+    }
+
+    fn take_news(&mut self) -> usize {
+        self.port.take_news()
     }
 }

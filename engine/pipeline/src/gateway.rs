@@ -8,8 +8,9 @@
 //! egress has released it; malformed input affects only its own connection; a throttled message
 //! uses up its sequence number and is logged as refused.
 //! Limits: [`BACKLOG_QUOTA`], [`READ_BYTES_MAX`] a read, [`HELD_BYTES`] of partial input a
-//! connection, `connections_max`. A few spare connections accept operators' sessions only, so a
-//! full venue can still be administered.
+//! connection, `connections_max`. At that limit, a connection without a session gives way to a new
+//! one. A few spare connections accept operators' sessions only, so a full venue can still be
+//! administered.
 //! The way of an order: `Gateway::take_turns` -> `Handler::read_frame` -> the queue ->
 //! `Handler::turn` -> `Handler::frames` -> `Handler::on_frame` -> `Handler::submit`.
 //! Not here: stamping, matching, waiting for the disk; detecting duplicates (the machine).
@@ -17,6 +18,7 @@
 mod admin_api_requests;
 mod arrival_order;
 mod authentication;
+mod challenge;
 mod connection;
 mod connection_events;
 mod decode;
@@ -26,6 +28,7 @@ mod input_quota;
 mod leadership;
 mod mass_quotes;
 mod pause_during_mass_cancel;
+mod pending_logons;
 mod ready_connections;
 mod shadow_lag_throttle;
 #[cfg(test)]
@@ -39,13 +42,14 @@ pub(crate) use input_quota::Progress;
 pub use ready_connections::{BACKLOG_QUOTA, CANCEL_QUOTA, HOLD_UP_NS_MAX};
 pub(crate) use shadow_lag_throttle::ShadowLagThrottle;
 
-use crate::connection_events::{FromEgress, ToAuthenticator, ToEgress};
+use crate::connection_events::{FromEgress, Plaintext, ToAuthenticator, ToEgress};
 use crate::counters::GatewayCounts;
 use crate::session_rate_limit::Throttle;
 use crate::timer_scan::TimerScan;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use challenge::Challenge;
 use connection::{Conn, Connections, Life};
 use frame_reader::{LONG_READS_MAX, long_buffers};
 use gavel_contract::{AT_ONCE, Agent, Ingress, IngressEvent, Now, SessionPlan};
@@ -58,6 +62,7 @@ use gavel_wire::frame::MAX_CLIENT_FRAME_BYTES;
 use input_quota::{InputBudget, QUANTUM_MAX};
 use leadership::LeaderState;
 use pause_during_mass_cancel::Holds;
+use pending_logons::{PendingLogon, PendingLogons};
 use ready_connections::Queue;
 
 /// Most buffered input per connection: a partial frame, or frames that arrived before the session
@@ -65,6 +70,8 @@ use ready_connections::Queue;
 pub const HELD_BYTES: usize = 4_096;
 /// Below this many free slots, spare connections not yet proven to be an operator's are closed.
 const SPARE_LEFT_MIN: usize = SPARE_CONNECTIONS as usize / 2;
+/// Most news of the transport that one duty cycle takes.
+const NEWS_PER_CYCLE: usize = 4;
 
 const _: () = assert!(HELD_BYTES >= MAX_CLIENT_FRAME_BYTES);
 
@@ -96,6 +103,10 @@ pub struct Gateway<P> {
     /// The limit on ordinary connections, and how many are open. The others are spare ones.
     ordinary_max: u32,
     ordinary: u32,
+    pending: PendingLogons,
+    /// While keys are not required, clients on other hosts need none either.
+    is_open_to_all: bool,
+    plaintext: Plaintext,
     /// The connections' keep-alive and establish timeouts.
     timers: TimerScan,
 }
@@ -181,6 +192,9 @@ impl<P: Ingress> Gateway<P> {
             limits,
             ordinary_max: plan.connections_max,
             ordinary: 0,
+            pending: PendingLogons::new(connections),
+            is_open_to_all: false,
+            plaintext: Plaintext::default(),
             timers: TimerScan::new(),
         }
     }
@@ -201,6 +215,7 @@ impl<P: Ingress> Gateway<P> {
     pub fn memory_bytes(&self) -> usize {
         let handler = &self.handler;
         self.conns.memory_bytes()
+            + self.pending.memory_bytes()
             + handler.woken.capacity() * size_of::<u32>()
             + handler.queue.memory_bytes()
             + handler.waits.capacity() * size_of::<Waited>()
@@ -217,28 +232,37 @@ impl<P: Ingress> Gateway<P> {
 
     #[cold]
     fn open(&mut self, id: ConnId, now: Nanos) {
-        let is_ordinary = self.ordinary < self.ordinary_max;
-        self.ordinary += u32::from(is_ordinary);
-        let new = if is_ordinary { Acceptor::new } else { Acceptor::spare };
-        let conn = self.conns.open(new(id, self.limits, now));
-        self.timers.note(if self.handler.is_stopping { now } else { conn.expires_at() });
-        if self.limits.needs_credentials {
-            conn.question = Some(ToAuthenticator::Challenge { conn: id });
-            self.handler.wake(conn);
+        let is_spare = self.ordinary >= self.ordinary_max && self.end_a_logon(false).is_none();
+        self.ordinary += u32::from(!is_spare);
+        let origin = self.handler.port.origin(id);
+        let needs_credentials =
+            self.limits.needs_credentials || !origin.is_local && !self.is_open_to_all;
+        let new = if is_spare { Acceptor::spare } else { Acceptor::new };
+        let conn = self.conns.open(new(id, Limits { needs_credentials, ..self.limits }, now));
+        let number = conn.number;
+        self.pending.add(PendingLogon { is_spare, address: origin.address, number, conn: id });
+        if needs_credentials {
+            conn.challenge = Challenge::new(origin, self.plaintext, now);
+            self.handler.ask_for_challenge(conn, now);
         }
+        self.timers.note(if self.handler.is_stopping { now } else { conn.timer_at() });
         if self.conns.free_count() < SPARE_LEFT_MIN {
-            self.end_a_trial();
+            // Keeps a slot free for the next connection, which may be an operator's.
+            while self.end_a_logon(true) == Some(false) {}
         }
     }
 
-    /// Closes the oldest spare connection that has not proven to be an operator's. This keeps a
-    /// slot free for the next connection, which may be one.
-    fn end_a_trial(&mut self) {
-        let on_trial =
-            self.conns.iter_mut().filter(|conn| conn.acceptor.is_on_trial() && conn.is_open());
-        if let Some(conn) = on_trial.min_by_key(|conn| conn.number) {
+    /// Ends a spare or an ordinary connection that has no session. Returns whether it was still
+    /// open, or `None` if there is no such connection.
+    fn end_a_logon(&mut self, is_spare: bool) -> Option<bool> {
+        let logon = self.pending.take_from_busiest_host(is_spare)?;
+        let conn = self.conns.find(logon.conn).expect("a released connection is not pending");
+        let was_open = conn.is_open();
+        if was_open {
             self.handler.end(conn, NO_ROOM);
+            self.handler.tell_operator(ToAuthenticator::GaveWay(logon.address));
         }
+        Some(was_open)
     }
 
     #[inline]
@@ -258,7 +282,14 @@ impl<P: Ingress> Gateway<P> {
     /// Takes the input that does not come from clients. Returns the number of events.
     #[cold]
     fn take_control_input(&mut self, now: Nanos) -> usize {
-        let events = self.take_events(now) + self.take_answers(now);
+        let mut events = self.take_events(now) + self.take_answers(now);
+        for _ in 0..NEWS_PER_CYCLE {
+            let Some(id) = self.handler.port.take_news() else { break };
+            events += 1;
+            if let Some(conn) = self.conns.find(id) {
+                self.handler.wake(conn);
+            }
+        }
         self.end_holds(now);
         self.follow_standing(now);
         self.follow_intake(now);
@@ -274,6 +305,7 @@ impl<P: Ingress> Handler<P> {
         let links = &self.links;
         self.control_watch.has_input(|| {
             links.events.has_news()
+                || self.port.has_news()
                 || links.authenticator.as_ref().is_some_and(|rings| rings.answers.has_news())
                 || self.holds.as_ref().is_some_and(Holds::has_answers)
                 || self.leader_state.has_news()

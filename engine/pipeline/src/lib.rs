@@ -51,7 +51,7 @@ pub use authenticator::{
     Authenticator, AuthenticatorLinks, CLAIMS_PER_CYCLE, LogonFault, RefusedLogon,
 };
 pub use config_compatibility::{Difference, Given, configuration};
-pub use connection_events::{FromAuthenticator, FromEgress, ToAuthenticator, ToEgress};
+pub use connection_events::{FromAuthenticator, FromEgress, Plaintext, ToAuthenticator, ToEgress};
 pub use counters::{GatewayCounts, Occupancy, ReportCounts};
 pub use directory_replica::{NoOrders, Replica, ReplicaParts};
 pub use egress::{

@@ -35,6 +35,7 @@ mod report;
 mod rule_version_features;
 mod rules_and_limits;
 mod session_codes;
+mod venue_fingerprint;
 
 pub use auction_rules::{AuctionRules, PriceRule};
 pub use book_event::{Event, EventKind};
@@ -103,6 +104,7 @@ pub use rules_and_limits::{NamedLimit, Regime, RulesVersion, StoredRegime, Venue
 pub use session_codes::{
     AckRule, ExecType, FlowType, Identity, IntakeReason, IntakeState, KeyRole, RetransmitRejectCode,
 };
+pub use venue_fingerprint::{BadFingerprint, VenueFingerprint};
 
 // Names of earlier releases. Client programs import them, so they stay.
 pub use session_codes::{AckRule as AckRuleCode, KeyRole as Role};

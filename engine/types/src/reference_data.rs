@@ -8,9 +8,9 @@
 
 use crate::order_codes::code;
 use crate::{
-    Account, CalendarId, ClOrdId, ExecId, FirmId, Index, KeyRole, KillScope, Nanos, OperatorAction,
-    OperatorCommand, OrderId, Price, Qty, RiskLimits, SessionSlot, SessionUuid, StpInstruction,
-    SymbolId, TradingDay, TradingPhase, TrdMatchId,
+    Account, CalendarId, ClOrdId, ExecId, Feature, FirmId, Index, KeyRole, KillScope, Nanos,
+    OperatorAction, OperatorCommand, OrderId, Price, Qty, RiskLimits, RulesVersion, SessionSlot,
+    SessionUuid, StpInstruction, SymbolId, TradingDay, TradingPhase, TrdMatchId,
 };
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, TryFromBytes};
 
@@ -81,13 +81,27 @@ code! {
     /// What the feed's imbalance messages tell of a running auction.
     #[derive(Default)]
     Imbalances {
-        /// The price, and the paired quantity with the hidden part of icebergs.
+        /// `Displayed`, or `Full` before version 7 of the rules.
         #[default]
-        Full = 0,
+        Usual = 0,
         /// The price, and quantities that count displayed orders only.
         Displayed = 1,
         /// No such message is sent.
         Off = 2,
+        /// The price, and the paired quantity with the hidden part of icebergs.
+        Full = 3,
+    }
+}
+
+impl Imbalances {
+    /// What this setting means under these rules; never `Usual`.
+    #[must_use]
+    pub fn under(self, rules: RulesVersion) -> Self {
+        match self {
+            Self::Usual if rules.has(Feature::DisplayedImbalances) => Self::Displayed,
+            Self::Usual => Self::Full,
+            chosen => chosen,
+        }
     }
 }
 
@@ -244,8 +258,10 @@ row! {
         is_final: bool,
         /// The key may move money and see every balance. Its `role` is Read.
         is_custodian: bool,
+        /// From another host, the key logs on only inside TLS. False before version 7 of the rules.
+        needs_tls: bool,
         /// Must be zero.
-        reserved: [u8; 3],
+        reserved: [u8; 2],
     }
 }
 row! {

@@ -153,6 +153,10 @@ features! {
     Quotes since 6,
     /// The ids of reports that a failover has lost are not given out again.
     FailoverIds since 6,
+    /// A new key needs TLS from another host, unless an operator allows it plain text.
+    Tls since 7,
+    /// By default, an auction's imbalance messages count displayed quantities only.
+    DisplayedImbalances since 7,
 }
 
 impl RulesVersion {

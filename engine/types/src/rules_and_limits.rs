@@ -168,7 +168,7 @@ impl RulesVersion {
     /// The version of logs that do not record one.
     pub const FIRST: Self = Self(1);
     /// The newest version, used for new records.
-    pub const CURRENT: Self = Self(6);
+    pub const CURRENT: Self = Self(7);
 }
 
 /// The limits and rules in force from one AdminStart to the next.

@@ -113,6 +113,8 @@ pub struct ClientKey {
     pub is_revoked: bool,
     pub is_gateway: bool,
     pub is_custodian: bool,
+    /// From another host, the key logs on only inside TLS.
+    pub needs_tls: bool,
     /// True if an operator has revoked the key by name, so that no key file brings it back.
     pub is_final: bool,
     pub(crate) origin: KeyOrigin,
@@ -539,6 +541,7 @@ fn key(reference_data: &ReferenceData, key_id: u64) -> Option<ClientKey> {
         is_revoked: stored.is_revoked,
         is_gateway: stored.is_gateway,
         is_custodian: stored.is_custodian,
+        needs_tls: stored.needs_tls,
         is_final: stored.is_final,
         origin: KeyOrigin { revision: text.at.unwrap_or(0), is_file: text.file },
         replaced: text.replaced,

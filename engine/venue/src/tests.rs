@@ -30,6 +30,13 @@ impl Venue {
     }
 
     fn founded_under(rules: RulesVersion, configuration: &str, keys: &str) -> Self {
+        let mut venue = Self::started(rules, configuration);
+        venue.reload(keys, false);
+        venue
+    }
+
+    /// A venue whose log has no reference data yet.
+    fn started(rules: RulesVersion, configuration: &str) -> Self {
         let book = if configuration.starts_with("[book]") { "" } else { SMALL };
         let settings = Settings::parse("node.toml", &format!("{book}{configuration}")).unwrap();
         let machine = Sessioned::new(&settings.plan.session, Book::new(&settings.plan.book));
@@ -44,7 +51,6 @@ impl Venue {
         };
         let mut venue = Self { machine, settings, last: Seed::default(), now: NOON };
         venue.log(Command::admin_start(SessionSlot::NONE, SeqNo(0), &start));
-        venue.reload(keys, false);
         venue
     }
 

@@ -3,14 +3,14 @@
 //! Inputs -> outputs: the engine's challenge and the message that answers it in, the signed bytes
 //! out.
 //! Invariants: a signature is valid for one connection, session, timestamp and message kind, and
-//! for Gavel only.
+//! for Gavel only. Inside TLS it is valid only at the venue whose certificate the client saw.
 //! Limits: [`SIGNED_BYTES`].
 //! Not here: signing and verifying (clients, gavel-io), key lookup, making unpredictable and unique
 //! nonces (the pipeline's authenticator).
 //! Source: Ed25519 (RFC 8032).
 
 use crate::template::{self as wire, Template};
-use gavel_types::{Nanos, SessionUuid};
+use gavel_types::{Nanos, SessionUuid, VenueFingerprint};
 
 /// A domain separator, so that a signature made for another purpose is not valid here.
 const DOMAIN: &[u8; 16] = b"GAVEL-SESSION-01";
@@ -55,9 +55,31 @@ pub fn signed_bytes(
     bytes
 }
 
+/// Calls `act` with what is signed on a connection: [`signed_bytes`], followed inside TLS by the
+/// venue's fingerprint. A relay that passes the real challenge on thus gets a useless signature.
+pub fn bound_to<T>(
+    venue: Option<VenueFingerprint>,
+    signed: &[u8; SIGNED_BYTES],
+    act: impl FnOnce(&[u8]) -> T,
+) -> T {
+    let Some(VenueFingerprint(fingerprint)) = venue else { return act(signed) };
+    let mut bytes = [0; SIGNED_BYTES + size_of::<VenueFingerprint>()];
+    bytes[..SIGNED_BYTES].copy_from_slice(signed);
+    bytes[SIGNED_BYTES..].copy_from_slice(&fingerprint);
+    act(&bytes)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn inside_tls_the_venues_fingerprint_is_signed_too() {
+        let signed = [1; SIGNED_BYTES];
+        assert_eq!(bound_to(None, &signed, <[u8]>::to_vec), signed);
+        let bound = bound_to(Some(VenueFingerprint([2; 32])), &signed, <[u8]>::to_vec);
+        assert_eq!(bound, [&signed[..], &[2; 32]].concat());
+    }
 
     #[test]
     fn every_input_changes_the_signed_bytes() {

@@ -14,7 +14,7 @@ pub(crate) enum LabVerb {
     #[command(subcommand)]
     Drill(drill::DrillVerb),
     /// Replay a recorded day through a real session, and check every fill and every book.
-    Replay(replay::ReplayArgs),
+    Replay(Box<replay::ReplayArgs>),
     /// Test a firm's own client against a private venue, and print a checklist.
     Certify(certify::CertifyArgs),
     /// Run files of matching test cases against the order book and its reference implementation.

@@ -73,7 +73,13 @@ fn connect() -> Outcome<Client> {
     let nanos = SystemTime::now().duration_since(UNIX_EPOCH)?.as_nanos();
     let session = SessionUuid((nanos << 32 | u128::from(std::process::id())).to_le_bytes());
     let defaults = ClientConfig::new(addrs[0], session);
-    Ok(Client::connect(ClientConfig { addrs, key, keepalive_ms: KEEPALIVE_MS, ..defaults })?)
+    let config = ClientConfig { addrs, key, keepalive_ms: KEEPALIVE_MS, ..defaults };
+    let mut client = Client::connect(config)?;
+    if let Ok(venue) = variable("GAVEL_FINGERPRINT") {
+        client.set_encryption(gavel_client::Encryption::Always);
+        client.trust(&[venue.parse()?]);
+    }
+    Ok(client)
 }
 
 /// The request that a command stands for.

@@ -3,7 +3,8 @@
 //! Inputs -> outputs: a non-blocking socket and the process's clocks on one side, the application's
 //! calls on the other.
 //! Invariants: only [`Client::wait`], the other calls that take a timeout, and
-//! [`Client::close`] block; after [`Client::connect`], only notices and new connections allocate.
+//! [`Client::close`] block; after [`Client::connect`], only notices, new connections and TLS
+//! allocate.
 //! Limits: [`READS_MAX`] reads of [`IN_BYTES`] in one poll.
 //! Not here: the session's rules (initiator.rs), where and when to connect (route.rs), probing
 //! other nodes while one is silent (client/elsewhere.rs).
@@ -22,14 +23,16 @@ use crate::config::{Checkpoint, ClientConfig};
 use crate::event::{ClientError, Counters, DisconnectReason, Event, SubmitError};
 use crate::initiator::{Cluster, Initiator, Now};
 use crate::route::{Ended, Follow, Route};
+use crate::stream::Stream;
+use crate::trust::{Encryption, Trust};
 use elsewhere::Elsewhere;
 pub use elsewhere::Probes;
-use gavel_types::{AckRule, Nanos, SeqNo, Term};
+use gavel_types::{AckRule, Nanos, SeqNo, Term, VenueFingerprint};
 use gavel_wire::client::Application;
 use gavel_wire::frame::SHORT_CLIENT_FRAME_BYTES;
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 pub use updates::{Depth, Report, Update};
@@ -46,7 +49,7 @@ enum Link {
     /// A TCP connect is in progress.
     Connecting { stream: TcpStream, since: Instant },
     /// The TCP connection is open.
-    Open { stream: TcpStream },
+    Open { stream: Stream<TcpStream> },
     /// No more connections: the session is over, or a rollback awaits confirmation.
     Halted,
 }
@@ -56,6 +59,7 @@ pub struct Client {
     config: ClientConfig,
     session: Initiator,
     link: Link,
+    trust: Trust,
     route: Route,
     elsewhere: Elsewhere,
     attempts: u32,
@@ -85,7 +89,8 @@ impl Client {
     /// Allocates all memory and begins to connect. Call [`Client::poll`] to make progress.
     ///
     /// # Errors
-    /// If there is no address, a limit is 0, or the system's event queue cannot be created.
+    /// If there is no address, a limit is 0, the file `KEY.venue` beside the key is invalid, or the
+    /// system's event queue cannot be created.
     pub fn connect(config: ClientConfig) -> io::Result<Self> {
         Self::connect_following(config, Follow::default())
     }
@@ -114,6 +119,7 @@ impl Client {
         Ok(Self {
             session: Initiator::new(&config),
             link: Link::Waiting { until: now },
+            trust: Trust::beside(config.key.as_ref())?,
             route: Route::new(&config, follow),
             elsewhere: Elsewhere::new(),
             attempts: 0,
@@ -132,6 +138,24 @@ impl Client {
             updates: None,
             config,
         })
+    }
+
+    /// Says when later connections use TLS. By default they do beyond loopback.
+    pub fn set_encryption(&mut self, encryption: Encryption) {
+        self.trust.encryption = encryption;
+    }
+
+    /// Later connections in TLS trust these venues and no other. Name two while a venue changes its
+    /// identity. By default the client trusts those in the file `KEY.venue` beside its key, or else
+    /// the first that establishes its session, which it then writes there.
+    pub fn trust(&mut self, venues: &[VenueFingerprint]) {
+        self.trust.only(venues);
+    }
+
+    /// The fingerprint of the venue that the client is connected to; `None` in plain text.
+    #[must_use]
+    pub fn venue(&self) -> Option<VenueFingerprint> {
+        if let Link::Open { stream } = &self.link { stream.venue() } else { None }
     }
 
     /// Asks that this session's reports wait for `rule` where the cluster's own rule is weaker.
@@ -419,13 +443,18 @@ impl Client {
             unreachable!("only what is being connected becomes connected");
         };
         let nodelay = stream.set_nodelay(true);
-        self.link = Link::Open { stream };
+        let address = self.route.address().expect("an address was dialled");
+        self.link = Link::Open { stream: self.wrap(stream, address) };
         self.input_used = 0;
         self.session.on_connected(self.now());
         let outcome = nodelay.map_err(|error| DisconnectReason::Io(error.kind()));
         if let Err(reason) = outcome.and_then(|()| self.drive(sink)) {
             self.disconnected(reason, sink);
         }
+    }
+
+    fn wrap(&self, socket: TcpStream, address: SocketAddr) -> Stream<TcpStream> {
+        Stream::new(socket, address, &self.trust, self.config.key.is_some())
     }
 
     fn disconnected(&mut self, reason: DisconnectReason, sink: &mut impl FnMut(Event<'_>)) {
@@ -480,24 +509,19 @@ impl Client {
         self.more = true;
         for _ in 0..self.reads_max {
             let Link::Open { stream } = &mut self.link else { return Ok(()) };
-            match stream.read(&mut self.input[self.input_used..]) {
-                Ok(0) => return Err(DisconnectReason::PeerClosed),
-                Ok(bytes) => {
-                    self.input_used += bytes;
-                    let is_short = self.input_used < self.input.len();
-                    self.elsewhere.on_heard();
-                    self.take_in(now, sink)?;
-                    // Another read would most likely find nothing, and delay the caller's reaction.
-                    if is_short {
-                        break;
-                    }
-                }
-                Err(error) if error.kind() == ErrorKind::WouldBlock => {
-                    self.more = false;
-                    return Ok(());
-                }
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => return Err(DisconnectReason::Io(error.kind())),
+            stream.open(&self.trust)?;
+            let bytes = stream.read(&mut self.input[self.input_used..])?;
+            if bytes == 0 {
+                self.more = false;
+                return Ok(());
+            }
+            self.input_used += bytes;
+            let is_short = self.input_used < self.input.len();
+            self.elsewhere.on_heard();
+            self.take_in(now, sink)?;
+            // Another read would most likely find nothing, and delay the caller's reaction.
+            if is_short {
+                break;
             }
         }
         Ok(())
@@ -509,7 +533,12 @@ impl Client {
         now: Now,
         sink: &mut impl FnMut(Event<'_>),
     ) -> Result<(), DisconnectReason> {
+        let venue = self.venue();
+        self.session.bind_to(venue);
         let used = self.session.on_bytes(now, &self.input[..self.input_used], sink)?;
+        if let Some(venue) = venue.filter(|_| self.session.is_established()) {
+            self.trust.remember(venue)?;
+        }
         self.input.copy_within(used..self.input_used, 0);
         self.input_used -= used;
         Ok(())
@@ -518,16 +547,9 @@ impl Client {
     fn write(&mut self) -> Result<(), DisconnectReason> {
         let now = self.now();
         let Link::Open { stream } = &mut self.link else { return Ok(()) };
-        while !self.session.transmit().is_empty() {
-            match stream.write(self.session.transmit()) {
-                Ok(bytes) => {
-                    self.session.on_sent(bytes);
-                    self.session.fill(now);
-                }
-                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => return Err(DisconnectReason::Io(error.kind())),
-            }
+        while let bytes @ 1.. = stream.write(self.session.transmit())? {
+            self.session.on_sent(bytes);
+            self.session.fill(now);
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 use crate::acknowledged::Acknowledged;
 use gavel_types::{
     EstablishmentRejectCode, IntakeReason, NegotiationRejectCode, ReportNo, SeqNo, TerminationCode,
+    VenueFingerprint,
 };
 use gavel_wire::client::{DecodeFault, LastReport};
 use gavel_wire::frame::FrameFault;
@@ -148,6 +149,24 @@ pub enum DisconnectReason {
     /// The engine violated a rule that exactly-once delivery depends on. Fatal.
     #[error("protocol broken: {0}")]
     Protocol(&'static str),
+    /// The node's certificate is not among those that the client trusts.
+    #[error(
+        "the node has the fingerprint {0}, which is not the venue's. If the venue has announced \
+         it, add it to the file KEY.venue beside the key, or to the client's settings"
+    )]
+    OtherVenue(VenueFingerprint),
+    /// The first venue's fingerprint cannot be remembered beside the key. Fatal.
+    #[error(
+        "the file KEY.venue cannot be made beside the key. Check that {0} is the venue's \
+         fingerprint, and write it into that file, or into the client's settings"
+    )]
+    VenueNotStored(VenueFingerprint),
+    /// The node has answered the handshake in plain text.
+    #[error("the node has no room, or no TLS: before release 0.6.0, ask the client for plain text")]
+    NoTls,
+    /// The handshake has failed, or a record was changed on the way.
+    #[error("TLS has failed: the bytes from the node are not authentic")]
+    TlsFailed,
     /// The application closed the client.
     #[error("closed by the application")]
     Closed,
@@ -164,6 +183,7 @@ impl DisconnectReason {
             Self::NegotiationRejected(_)
             | Self::EstablishmentRejected(_)
             | Self::SessionExpired
+            | Self::VenueNotStored(_)
             | Self::Protocol(_) => true,
             _ => false,
         }

@@ -37,6 +37,7 @@ use crate::acknowledged::History;
 use crate::config::{Checkpoint, ClientConfig};
 use crate::event::{Counters, DisconnectReason, Event};
 use crate::inflow::Inflow;
+use crate::key::Challenge;
 use crate::order_ids::OrderIds;
 use crate::pending::Pending;
 use crate::stale_orders::Withdrawal;
@@ -118,7 +119,7 @@ pub struct Initiator {
     state: State,
     standing: Standing,
     finish: Finish,
-    nonce: [u8; 32],
+    challenge: Challenge,
     ack_rule: Option<gavel_types::AckRule>,
     accepts_memory: bool,
     /// Other processes may use the session between two connections of this one.
@@ -171,7 +172,7 @@ impl Initiator {
         Self {
             state: State::Offline,
             finish: Finish::No,
-            nonce: [0; 32],
+            challenge: Challenge::default(),
             ack_rule: None,
             accepts_memory: false,
             is_shared: false,
@@ -293,6 +294,11 @@ impl Initiator {
         }
     }
 
+    /// Names the venue whose certificate the connection has shown, before its Challenge is read.
+    pub fn bind_to(&mut self, venue: Option<gavel_types::VenueFingerprint>) {
+        self.challenge.venue = venue;
+    }
+
     fn begin(&mut self, now: Now) {
         match self.standing {
             Standing::Unknown { negotiate: true, .. } => self.negotiate(now),
@@ -353,15 +359,16 @@ impl Initiator {
             (_, ServerMessage::Redirect { primary, .. }) => Err(self.on_redirect(primary)),
             (_, ServerMessage::NewLeader { primary, .. }) => Err(self.on_new_leader(primary)),
             (State::Unchallenged { .. }, ServerMessage::Challenge { nonce }) => {
-                self.nonce = *nonce;
+                self.challenge.nonce = *nonce;
                 self.begin(now);
                 Ok(())
             }
             // A client without a key ignores the Challenge; its request carries no credentials.
+            // After a late handshake, the same Challenge can come twice.
             (
                 State::Negotiating { .. } | State::Establishing { .. },
-                ServerMessage::Challenge { .. },
-            ) if self.config.key.is_none() => Ok(()),
+                ServerMessage::Challenge { nonce },
+            ) if self.config.key.is_none() || *nonce == self.challenge.nonce => Ok(()),
             (State::Negotiating { .. }, ServerMessage::NegotiationResponse { uuid, timestamp }) => {
                 self.check_answer(*uuid, *timestamp, self.opened_at)?;
                 self.establish(now);

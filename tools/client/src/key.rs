@@ -6,15 +6,31 @@
 
 use ed25519_dalek::SigningKey;
 use gavel_text::EncodingError;
-use gavel_types::{Nanos, SessionUuid};
+use gavel_types::{Nanos, SessionUuid, VenueFingerprint};
 use gavel_wire::client::Credentials;
-use gavel_wire::credentials::{Signed, signed_bytes};
-use std::path::Path;
+use gavel_wire::credentials::{Signed, bound_to, signed_bytes};
+use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
+/// What a connection gives its logon to sign.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Challenge {
+    pub(crate) nonce: [u8; 32],
+    /// `None` in plain text.
+    pub(crate) venue: Option<VenueFingerprint>,
+}
+
 /// A secret key.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Key(SigningKey);
+#[derive(Clone)]
+pub struct Key(SigningKey, Option<PathBuf>);
+
+impl PartialEq for Key {
+    fn eq(&self, other: &Self) -> bool {
+        self.0 == other.0
+    }
+}
+
+impl Eq for Key {}
 
 impl std::fmt::Debug for Key {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -26,10 +42,11 @@ impl Key {
     /// The key of this secret seed.
     #[must_use]
     pub fn from_seed(seed: &[u8; 32]) -> Self {
-        Self(SigningKey::from_bytes(seed))
+        Self(SigningKey::from_bytes(seed), None)
     }
 
-    /// Reads a key file, whatever encoding and line ends an editor has saved it with.
+    /// Reads a key file, whatever encoding and line ends an editor has saved it with. A client
+    /// with this key [remembers its venue](crate::Trust) beside that file.
     ///
     /// # Errors
     /// If the file cannot be read or does not hold exactly one key. The error names the line and
@@ -37,7 +54,14 @@ impl Key {
     pub fn read(path: &Path) -> Result<Self, gavel_text::Error> {
         let text = Zeroizing::new(gavel_text::read(path)?);
         let file = path.display().to_string();
-        Self::parse(&text).map_err(|why| gavel_text::Error::Text { file, why })
+        let key = Self::parse(&text).map_err(|why| gavel_text::Error::Text { file, why })?;
+        // A pipe has no place beside it.
+        Ok(Self(key.0, std::path::absolute(path).ok().filter(|it| it.is_file())))
+    }
+
+    /// The file that the key was read from.
+    pub(crate) fn path(&self) -> Option<&Path> {
+        self.1.as_deref()
     }
 
     /// Parses the text of a key file: 64 hex digits, and comment lines that begin with `#`. `None`
@@ -69,14 +93,14 @@ impl Key {
 
     pub(crate) fn credentials(
         &self,
-        nonce: &[u8; 32],
+        Challenge { nonce, venue }: &Challenge,
         uuid: SessionUuid,
         timestamp: Nanos,
         message: Signed,
     ) -> Credentials {
         use ed25519_dalek::Signer as _;
         let bytes = signed_bytes(nonce, uuid, timestamp, message);
-        let signature = self.0.sign(&bytes).to_bytes();
+        let signature = bound_to(*venue, &bytes, |it| self.0.sign(it)).to_bytes();
         Credentials { public_key: self.public(), signature }
     }
 }

@@ -12,7 +12,7 @@
 //! client is told that it never will be; every report is delivered once, in order, without a gap,
 //! or the client is told which are lost; an answered message is never resent, even if the engine
 //! has lost it: the client is told exactly which messages were lost.
-//! Limits: all in [`ClientConfig`]; nothing is allocated after [`Client::connect`].
+//! Limits: all in [`ClientConfig`]; after [`Client::connect`], only TLS and notices allocate.
 //! Not here: threads (the application polls), what orders mean. Market data is in [`feed`].
 //! Source: FIXP 1.1 (idempotent client flow, recoverable server flow); SAFETY 8, 17-20.
 //!
@@ -63,7 +63,9 @@ mod route;
 mod silence;
 mod stale_orders;
 mod steer;
+mod stream;
 mod transfer;
+mod trust;
 mod unsent_mass_quotes;
 
 pub use acknowledged::Acknowledged;
@@ -72,6 +74,7 @@ pub use client::{Client, Depth, Probes, Report, Update};
 pub use config::{Checkpoint, ClientConfig};
 pub use event::{ClientError, Counters, DisconnectReason, Established, Event, SubmitError};
 pub use firm_orders::{FirmOrders, ListError};
+pub use gavel_types::VenueFingerprint;
 pub use initiator::Cluster;
 pub use key::Key;
 pub use ledger::{Balances, NO_FUNDS, Settlements};
@@ -81,7 +84,9 @@ pub use receive_times::ReceiveTimes;
 pub use request::{Limit, MassCancel, Reduce, StatusOf};
 pub use route::Follow;
 pub use steer::{Bands, KillParty, RiskLimits, RiskParty, Steer, SymbolRules};
+pub use stream::Stream;
 pub use transfer::{Amount, BatchError, TransferError, TransferId, TransferRequest};
+pub use trust::{Encryption, Trust};
 
 pub use gavel_wire::client::{Application, HISTORY_PROBE_PREFIX, LastReport};
 pub use gavel_wire::server::{Levels, MarketDataSnapshot, NoticeBody, Sequenced, SequencedBody};

@@ -12,3 +12,4 @@ pub mod outcome;
 pub mod pause;
 pub mod progress;
 pub mod session;
+pub mod tls;

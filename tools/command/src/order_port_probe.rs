@@ -7,13 +7,13 @@
 //! Limits: `PATIENCE`, and [`GRACE`] after the first answer.
 
 use crate::session::new_uuid;
+use crate::tls::TlsArgs;
 use gavel_api::failover_client::GRACE;
 use gavel_client::initiator::{Initiator, Now};
 use gavel_client::{
-    Checkpoint, ClientConfig, DisconnectReason, HISTORY_PROBE_PREFIX, Key, LastReport,
+    Checkpoint, ClientConfig, DisconnectReason, HISTORY_PROBE_PREFIX, Key, LastReport, Stream,
 };
 use gavel_types::{Nanos, SeqNo, Term};
-use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::sync::mpsc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -32,12 +32,12 @@ struct Answer {
 /// A term of the newest history at the client's addresses, if it has several and one answers. Warns
 /// of the nodes that hold an older one.
 #[must_use]
-pub fn newest_history(config: &ClientConfig) -> Option<Term> {
+pub fn newest_history(config: &ClientConfig, tls: &TlsArgs) -> Option<Term> {
     if config.addrs.len() < 2 {
         return None;
     }
     let ports = config.addrs.iter().map(ToString::to_string).collect();
-    let mut answers = probe_all(ports, config.key.as_ref());
+    let mut answers = probe_all(ports, config.key.as_ref(), tls);
     answers.retain(|it| it.term > Term(0));
     let newest = answers.iter().map(|it| it.term).max()?;
     for older in answers.iter().filter(|it| it.term.is_of_other_history(newest)) {
@@ -46,18 +46,23 @@ pub fn newest_history(config: &ClientConfig) -> Option<Term> {
     Some(newest)
 }
 
-/// The address of a primary among these order ports, each given as HOST:PORT. It needs no key.
+/// The address of a primary among these order ports, each given as HOST:PORT. It needs no key,
+/// and no TLS: the probe holds no secret, and a node of any release answers it.
 #[must_use]
 pub fn serving_primary(ports: Vec<String>) -> Option<SocketAddr> {
-    probe_all(ports, None).into_iter().find(|it| it.is_primary).map(|it| it.address)
+    probe_all(ports, None, &TlsArgs::plaintext())
+        .into_iter()
+        .find(|it| it.is_primary)
+        .map(|it| it.address)
 }
 
-fn probe_all(ports: Vec<String>, key: Option<&Key>) -> Vec<Answer> {
+fn probe_all(ports: Vec<String>, key: Option<&Key>, tls: &TlsArgs) -> Vec<Answer> {
     let (sender, received) = mpsc::channel();
     for port in ports {
         let sender = sender.clone();
         let key = key.cloned();
-        std::thread::spawn(move || sender.send(probe(&port, key)?).ok());
+        let tls = tls.clone();
+        std::thread::spawn(move || sender.send(probe(&port, key, &tls)?).ok());
     }
     drop(sender);
     let Ok(first) = received.recv_timeout(PATIENCE) else { return Vec::new() };
@@ -69,11 +74,15 @@ fn probe_all(ports: Vec<String>, key: Option<&Key>) -> Vec<Answer> {
     answers
 }
 
-fn probe(port: &str, key: Option<Key>) -> Option<Answer> {
+fn probe(port: &str, key: Option<Key>, tls: &TlsArgs) -> Option<Answer> {
     let connect = |address| TcpStream::connect_timeout(&address, PATIENCE).ok();
-    let mut stream = port.to_socket_addrs().ok()?.find_map(connect)?;
-    stream.set_read_timeout(Some(PATIENCE + GRACE)).ok()?;
-    let address = stream.peer_addr().ok()?;
+    let socket = port.to_socket_addrs().ok()?.find_map(connect)?;
+    socket.set_read_timeout(Some(PATIENCE + GRACE)).ok()?;
+    socket.set_nodelay(true).ok()?;
+    let address = socket.peer_addr().ok()?;
+    let trust = tls.trust(key.as_ref()).ok()?;
+    let mut stream = Stream::new(socket, address, &trust, key.is_some());
+    stream.open(&trust).ok().filter(|is_open| *is_open)?;
     let mut uuid = new_uuid();
     uuid.0[..HISTORY_PROBE_PREFIX.len()].copy_from_slice(&HISTORY_PROBE_PREFIX);
     let mut session = Initiator::new(&ClientConfig {
@@ -86,10 +95,12 @@ fn probe(port: &str, key: Option<Key>) -> Option<Answer> {
     });
     let now = Now { mono: Nanos(0), utc: Nanos(UNIX_EPOCH.elapsed().ok()?.as_nanos() as u64) };
     session.on_connected(now);
+    session.bind_to(stream.venue());
     let mut input = Vec::new();
     let is_primary = loop {
-        stream.write_all(session.transmit()).ok()?;
-        session.on_sent(session.transmit().len());
+        while let count @ 1.. = stream.write(session.transmit()).ok()? {
+            session.on_sent(count);
+        }
         let mut piece = [0; READ_BYTES];
         let count = stream.read(&mut piece).ok().filter(|count| *count > 0)?;
         input.extend_from_slice(&piece[..count]);

@@ -116,10 +116,13 @@ impl Gateway {
         }
     }
 
-    /// Gives a client the current order ports, and keeps it to the newest history that the admin
-    /// APIs have shown. So it uses neither a former site's order port nor a rehearsal's.
-    pub(crate) fn update_client(&self, client: &mut Client, ports_seen: &mut u64) {
-        self.order_ports.update(client, ports_seen);
+    /// Gives a client the current order ports and fingerprints, and keeps it to the newest history
+    /// that the admin APIs have shown.
+    /// So it uses neither a former site's order port nor a rehearsal's.
+    pub(crate) fn update_client(&self, client: &mut Client, seen: &mut SeenChanges) {
+        self.order_ports.update(client, &mut seen.of_ports);
+        let wants_plaintext = self.settings.keys.plaintext_to_nodes;
+        self.reference_data.venue_tls.update(client, wants_plaintext, &mut seen.of_tls);
         client.require_history(self.seen.term().map(Term));
     }
 
@@ -135,6 +138,13 @@ impl Gateway {
             ..usual
         }
     }
+}
+
+/// The changes that [`Gateway::update_client`] has given a client.
+#[derive(Default)]
+pub(crate) struct SeenChanges {
+    of_ports: u64,
+    of_tls: Option<u64>,
 }
 
 pub(crate) fn utc() -> Nanos {

@@ -129,11 +129,11 @@ fn subscribe(
     client.use_schema_6();
     client.share_session();
     let mut lost_at = gateway.now().mono;
-    let mut ports_seen = 0;
+    let mut seen = crate::gateway::SeenChanges::default();
     let mut status = None;
     let mut retry_at = None;
     loop {
-        gateway.update_client(&mut client, &mut ports_seen);
+        gateway.update_client(&mut client, &mut seen);
         let mut is_new = false;
         let mut is_taken = false;
         let mut is_refused = false;

@@ -39,6 +39,7 @@ mod settings;
 mod status;
 mod stream;
 mod turns;
+mod venue_tls;
 mod visitor;
 
 pub use reload::request_reload;

@@ -36,7 +36,7 @@ pub(crate) struct Binary<'a> {
     config: ClientConfig,
     pub(crate) client: Client,
     /// The version of the gateway's order ports that `client` has.
-    ports_seen: u64,
+    seen: crate::gateway::SeenChanges,
     /// The client is fetching the firm's fills of the day.
     is_fetching_fills: bool,
     /// Those of them that the session has not taken.
@@ -65,7 +65,7 @@ pub(crate) fn open<'a>(
             gateway,
             client: connect(&config, last)?,
             config,
-            ports_seen: 0,
+            seen: Default::default(),
             is_fetching_fills: false,
             fills: VecDeque::new(),
         })
@@ -221,7 +221,7 @@ fn firm_orders(which: &FirmSelection) -> FirmOrders {
 
 impl BinarySession for Binary<'_> {
     fn poll(&mut self, sink: &mut impl FnMut(driver::Event)) {
-        self.gateway.update_client(&mut self.client, &mut self.ports_seen);
+        self.gateway.update_client(&mut self.client, &mut self.seen);
         let settlements = self.client.settlements();
         let polled = if self.is_fetching_fills && self.fills.len() < FILLS_MAX {
             self.poll_with_fills(sink)

@@ -6,6 +6,7 @@
 
 use crate::gateway::{Gateway, Trouble};
 use crate::passwords::hash_id;
+use crate::venue_tls::VenueTls;
 use gavel_api::lock;
 use gavel_api::model::{FixRollback, FixTable, FixTerms, FixVenue};
 use gavel_fix::{Rollback, Void};
@@ -56,6 +57,7 @@ pub(crate) struct ReferenceData {
     rollback: Mutex<Option<FixRollback>>,
     pub(crate) is_reachable: AtomicBool,
     pub(crate) requires_keys: AtomicBool,
+    pub(crate) venue_tls: VenueTls,
     refreshes: Mutex<Refreshes>,
     asked: Condvar,
     tried: Condvar,
@@ -141,9 +143,10 @@ pub(crate) fn follow(gateway: &Arc<Gateway>) {
         reference_data.is_reachable.store(is_answered, SeqCst);
         match table {
             Ok(FixVenue {
-                table: FixTable { revision: new, requires_keys, sessions },
+                table: FixTable { revision: new, requires_keys, has_tls, fingerprint, sessions },
                 rollback,
             }) => {
+                reference_data.venue_tls.note(has_tls, fingerprint.and_then(|it| it.parse().ok()));
                 if rollback.is_some() {
                     *lock(&reference_data.rollback) = rollback;
                 } else if is_current && let Some(old) = lock(&reference_data.rollback).as_mut() {

@@ -110,6 +110,8 @@ pub(crate) struct Scenario {
     #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
     #[command(flatten)]
+    pub(crate) tls: gavel_command::tls::TlsArgs,
+    #[command(flatten)]
     pub(crate) target: Target,
 }
 

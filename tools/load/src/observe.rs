@@ -95,8 +95,9 @@ impl Run<'_> {
         let listeners = self.listeners(|| Ok(venue.feed()))?;
         let accounts = (1..=self.scenario.funded.unwrap_or(0) as u32).map(Account).collect();
         let may_skip_ids = self.scenario.nodes > 1 && self.scenario.ack != "quorum";
+        let tls = self.scenario.tls.clone();
         let access =
-            Access { addrs: venue.nodes.addrs(), accounts, may_skip_ids, ..Access::default() };
+            Access { addrs: venue.nodes.addrs(), tls, accounts, may_skip_ids, ..Access::default() };
         let mut fleet = self.fleet(plan, &access)?;
         let process = |addr| venue.process(addr);
         let counters = |addr| venue.counters(addr).ok();

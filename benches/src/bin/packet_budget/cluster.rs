@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
-use gavel_client::ClientConfig;
+use gavel_client::{ClientConfig, Encryption};
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::hosts::{Net, Network};
 use gavel_types::SessionUuid;
@@ -24,6 +24,7 @@ pub(crate) struct Setup<'a> {
     pub(crate) tiles: Tiles<'a>,
     /// Further lines of the section `[cluster]`.
     pub(crate) timing: &'a str,
+    pub(crate) encryption: Encryption,
 }
 
 #[derive(Clone, Copy)]
@@ -37,6 +38,7 @@ pub(crate) enum Tiles<'a> {
 pub(crate) struct Cluster {
     pub(crate) nodes: PrivateCluster,
     folder: tempfile::TempDir,
+    encryption: Encryption,
 }
 
 impl Cluster {
@@ -67,7 +69,7 @@ impl Cluster {
             ensure!(route.status()?.success(), "`ip route` has failed");
         }
         let nodes = PrivateCluster::start_venue(setup.gaveld, &nodes, hosts, setup.timing)?;
-        Ok(Self { nodes, folder })
+        Ok(Self { nodes, folder, encryption: setup.encryption })
     }
 
     /// Sets what the one tile of a node that starts from now on does when it is idle.
@@ -80,7 +82,7 @@ impl Cluster {
         let addrs = self.nodes.addrs();
         let usual = ClientConfig::new(addrs[0], SessionUuid([number; 16]));
         let config = ClientConfig { addrs, in_flight_max: 1, keepalive_ms: KEEPALIVE_MS, ..usual };
-        let mut flow = Flow::connect(config)?;
+        let mut flow = Flow::connect(config, self.encryption)?;
         flow.sleep_from_now_on();
         Ok(flow)
     }

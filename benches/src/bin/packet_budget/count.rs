@@ -9,6 +9,7 @@ use crate::cluster::{Cluster, Setup, TRANSPORTS, Tiles};
 use crate::tracer::{Background, Burst, Node, StoppedClock, Target, name_of};
 use anyhow::{Context, Result, ensure};
 use gavel_benches::orders::Flow;
+use gavel_client::Encryption;
 use gavel_io::cpu;
 use gavel_lab::load::Sessions;
 use std::collections::BTreeSet;
@@ -50,7 +51,9 @@ pub(crate) fn count(gaveld: &Path, only: &str) -> Result<Rows> {
     // A step is several times as fast if tracer and nodes share a CPU.
     cpu::pin_current(*cpu::allowed_cpus().first().context("no CPU")?)?;
     let timing = &format!("heartbeat_ms = 100\n{PATIENCE}");
-    let usual = Setup { gaveld, transport: "epoll", nodes: 3, tiles: Tiles::One("yield"), timing };
+    let tiles = Tiles::One("yield");
+    let encryption = Encryption::Plaintext;
+    let usual = Setup { gaveld, transport: "epoll", nodes: 3, tiles, timing, encryption };
     let appliance = |name| Setup { transport: "xdp", tiles: Tiles::Named(name), ..usual };
     type Count = fn(&mut Traced) -> Result<Rows>;
     let mut cases =
@@ -59,6 +62,7 @@ pub(crate) fn count(gaveld: &Path, only: &str) -> Result<Rows> {
         }));
     cases.extend([
         ("single node", Setup { nodes: 1, ..usual }, 1, order_and_idle as Count),
+        ("epoll with TLS", Setup { encryption: Encryption::Always, ..usual }, 1, orders),
         ("32 orders at once", usual, SESSIONS, orders),
         ("appliance of 4 cores", appliance("appliance-trial-4"), 1, orders),
         ("appliance of 8 cores", appliance("appliance-trial-8"), 1, orders),

@@ -60,8 +60,14 @@ pub(crate) fn measure(gaveld: &Path) -> Result<()> {
     cpu::pin_current(others_cpu)?;
     println!("{}", Times::heading());
     for transport in TRANSPORTS {
-        let setup =
-            Setup { gaveld, transport, nodes: 3, tiles: Tiles::One("park"), timing: TIMING };
+        let setup = Setup {
+            gaveld,
+            transport,
+            nodes: 3,
+            tiles: Tiles::One("park"),
+            timing: TIMING,
+            encryption: gavel_client::Encryption::Plaintext,
+        };
         let mut cluster = Cluster::start(setup)?;
         let (node, mut flow) = lead_spinning(&mut cluster, primary_cpu)?;
         let began = Instant::now();

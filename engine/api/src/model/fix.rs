@@ -70,6 +70,11 @@ documents! {
         pub revision: u64,
         /// Clients must sign with a key; otherwise they must not.
         pub requires_keys: bool,
+        /// Every member serves TLS: the matching rules are of version 7 or later.
+        #[serde(default)]
+        pub has_tls: bool,
+        /// The venue's fingerprint; null until this node has its identity.
+        pub fingerprint: Option<String>,
         /// Pairs of a session's id (part of its UUID) and terms; none if the caller is up to date.
         pub sessions: Option<Vec<(u64, FixTerms)>>,
     }

@@ -41,6 +41,8 @@ documents! {
         pub storage: Storage,
         /// The process and its host.
         pub host: Host,
+        /// How clients connect; null at a directory node.
+        pub order_port: Option<OrderPort>,
         /// The interfaces that `[xdp]` names.
         #[serde(default)]
         pub bypass: Vec<Bypass>,
@@ -48,6 +50,14 @@ documents! {
         pub archive: Option<Archive>,
         /// The market data feed; null if it is off.
         pub feed: Option<Feed>,
+    }
+
+    /// The protection of the order port.
+    pub struct OrderPort {
+        /// The SHA-256 of the venue's TLS certificate; null until this node has it.
+        pub fingerprint: Option<String>,
+        /// The names of the keys that may log on from another host without TLS.
+        pub plaintext_keys: Vec<String>,
     }
 
     /// How urgent a health issue is.

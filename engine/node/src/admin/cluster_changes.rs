@@ -14,7 +14,7 @@ use crate::control::{
 use crate::observe::api_conversions::not_primary;
 use crate::observe::status_builder::Examiner;
 use crate::observe::table_rows::Selection;
-use crate::poll_with_deadline::OPERATION_TIMEOUT;
+use crate::poll_with_deadline::{OPERATION_TIMEOUT, wait};
 use gavel_admin::Progress;
 use gavel_api::Problem;
 use gavel_api::model::{Applied, Change, FailedDuty, Join, Peer, Replication};
@@ -27,6 +27,9 @@ use std::time::Duration;
 
 /// Present in the data directory while the node is in maintenance.
 const MAINTENANCE_FILE: &str = "maintenance";
+
+/// The members ask each other for the venue's identity once a second.
+const IDENTITY_WAIT: Duration = Duration::from_millis(2_500);
 
 type Begun = Result<Progress, Problem>;
 
@@ -233,6 +236,11 @@ impl Cluster {
         let rest = if changed { " Builds without it cannot return." } else { "" };
         let summary = format!("The matching rules are at version {newest}.{rest}");
         let expected = Applied::new(changed, summary);
+        let brings_tls = !RulesVersion(before.matching_rules).has(Feature::Tls)
+            && RulesVersion(newest).has(Feature::Tls);
+        if brings_tls && self.examiner.has_venue && before.peers.iter().all(|it| it.answers) {
+            self.await_identity()?;
+        }
         if !dry_run {
             return self.propose(Request::UpgradeRules, before, expected);
         }
@@ -240,6 +248,19 @@ impl Cluster {
         let failed = before.peers.iter().find(|peer| changed && !peer.is_up());
         let why = silent.map(|peer| RuleRefusal::OldRules(NodeId(peer.node)));
         dry(expected, why.or(failed.map(|peer| RuleRefusal::CannotStore(NodeId(peer.node)))))
+    }
+
+    /// Refuses to make clients need TLS before every member can serve it.
+    fn await_identity(&self) -> Result<(), Problem> {
+        let identity = &self.examiner.start.identity;
+        let _ = wait(IDENTITY_WAIT, || identity.disagreement().is_none().then_some(()));
+        identity.disagreement().map_or(Ok(()), |why| {
+            let detail = format!(
+                "The members do not share the venue's identity yet: {why}. Every member must run \
+                 this build, and have the same identity.pem."
+            );
+            Err(Problem::conflict("refused", detail))
+        })
     }
 
     /// Begins a comparison of all members' state. A standby passes the request on to the primary.

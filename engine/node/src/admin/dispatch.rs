@@ -161,7 +161,9 @@ impl Node for Service {
     }
 
     fn keys(&self, how: Consistency) -> Result<Keys, Problem> {
-        Ok(gavel_venue::keys(&*self.reference_handle.read_reference_data(how)?))
+        let keys = gavel_venue::keys(&*self.reference_handle.read_reference_data(how)?);
+        let fingerprint = self.reference_handle.start.identity.fingerprint();
+        Ok(Keys { fingerprint: fingerprint.map(|it| it.to_string()), ..keys })
     }
 
     fn fix_sessions(&self, how: Consistency) -> Result<FixSessions, Problem> {

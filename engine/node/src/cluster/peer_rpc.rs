@@ -75,6 +75,10 @@ impl Others {
         })
     }
 
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.options.others.iter().map(|(node, _)| *node)
+    }
+
     /// Those of `nodes` that may be running. Only a port that refuses a connection proves that its
     /// node is not.
     pub(crate) fn possibly_running(&self, nodes: NodeSet) -> NodeSet {

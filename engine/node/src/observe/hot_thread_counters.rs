@@ -21,6 +21,7 @@ use gavel_raft::Role;
 use gavel_replication::traffic::Traffic;
 use gavel_replication::{MemberStatus, ReplicatorCounts};
 use gavel_session::reference_data::ChangeReceipt;
+use gavel_tls::TlsIngress;
 use gavel_types::{ConnId, Index, MoveCommand, Nanos, RulesVersion, Term};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
@@ -123,23 +124,28 @@ pub(crate) struct GatewayObserver {
     disconnects: Reader<ConnId>,
 }
 
-impl Observer<Gateway<TcpIngress>> for GatewayObserver {
+impl Observer<Gateway<TlsIngress<TcpIngress>>> for GatewayObserver {
     type Counts = GatewaySample;
 
     #[inline]
-    fn after_cycle(&mut self, gateway: &Gateway<TcpIngress>, now: Nanos) {
+    fn after_cycle(&mut self, gateway: &Gateway<TlsIngress<TcpIngress>>, now: Nanos) {
         for run in gateway.waits() {
             self.stamper.read(run.commands, Nanos(now.0.saturating_sub(run.waited_ns)));
         }
         self.stamper.read(gateway.counts().commands, now);
     }
 
-    fn sample(&mut self, gateway: &mut Gateway<TcpIngress>, _: Nanos) -> Self::Counts {
+    fn sample(&mut self, gateway: &mut Gateway<TlsIngress<TcpIngress>>, _: Nanos) -> Self::Counts {
         self.stamper.refresh();
         if let Some(conn) = self.disconnects.pop() {
             gateway.disconnect(conn);
         }
-        (gateway.counts(), gateway.occupancy(), gateway.connections(), gateway.port().counters())
+        (
+            gateway.counts(),
+            gateway.occupancy(),
+            gateway.connections(),
+            gateway.port().transport().counters(),
+        )
     }
 }
 

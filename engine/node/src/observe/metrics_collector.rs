@@ -6,10 +6,8 @@
 use super::cluster_view::ClusterView;
 use super::host_metrics;
 use super::hot_thread_counters::Readers;
-use crate::accepted_client_keys::{Admitted, log_refusal};
 use crate::events::event;
 use crate::start::Start;
-use gavel_api::Refusals;
 use gavel_api::model::{
     AgentLoad, Rates, Replication, Ring, SharedTable, Status, Storage, TableUse, Totals, Venue,
     VenueSummary,
@@ -53,7 +51,6 @@ pub(crate) struct Monitor {
     applied_at_start: Index,
     /// Rates are the difference of these two readings, the older first.
     readings: [Reading; 2],
-    refusals: Refusals,
 }
 
 /// The counters at one moment.
@@ -77,30 +74,22 @@ impl Monitor {
             Agents::Hosted => AGENTS.len() - 1..AGENTS.len(),
         };
         let applied_at_start = applied.read().index;
-        let (cluster, rings, readings, refusals) = Default::default();
+        let (cluster, rings, readings) = Default::default();
         let mut monitor =
-            Self { readers, probed, applied, cluster, rings, applied_at_start, readings, refusals };
+            Self { readers, probed, applied, cluster, rings, applied_at_start, readings };
         let first = monitor.read(monitor.readers.clock.mono());
         monitor.readings.fill(first);
         monitor
     }
 
-    pub(crate) fn drain(&mut self, admitted: &Admitted) {
-        let Self { readers, rings, cluster, applied, refusals, .. } = self;
+    pub(crate) fn drain(&mut self) {
+        let Self { readers, rings, cluster, applied, .. } = self;
         let mut note = |nth: usize, ring: Occupancy| {
             rings[nth] =
                 (ring, rings[nth].1 + u64::from(ring.used_slots * 8 >= ring.depth_slots * 7));
         };
         let before = readers.gateway.last.counts.0;
         readers.gateway.drain(|sample| note(0, sample.counts.1));
-        if let count @ 1.. = readers.gateway.last.counts.0.wrong_logons - before.wrong_logons {
-            let why = if admitted.is_required {
-                "have no key, and the venue requires one"
-            } else {
-                "have a key, and authentication is off"
-            };
-            log_refusal(refusals, || format!("logons refused because they {why}: {count}"));
-        }
         if let slow @ 1.. = readers.gateway.last.counts.0.slow_readers - before.slow_readers {
             event!(
                 SlowReader,

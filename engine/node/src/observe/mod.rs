@@ -22,6 +22,7 @@ pub(crate) mod hot_thread_counters;
 mod latency;
 mod member_storage_status;
 pub(crate) mod metrics_collector;
+mod order_port_status;
 pub(crate) mod reload_result;
 pub(crate) mod status_builder;
 pub(crate) mod symbol_move_export;

@@ -10,7 +10,7 @@ use super::hot_thread_counters::{PageReaders, Readers};
 use super::member_storage_status::ids;
 use super::metrics_collector::{Agents, Monitor, STALL};
 use super::table_rows::{Row, Selection};
-use super::{host_metrics, reload_result, table_documents, xdp_status};
+use super::{host_metrics, order_port_status, reload_result, table_documents, xdp_status};
 use crate::accepted_client_keys::Admitted;
 use crate::cluster::peer_network_maintenance;
 use crate::cluster::start_member::Member;
@@ -138,9 +138,8 @@ impl Examiner {
 
     /// Locks the monitor and drains all pending samples into it.
     pub(crate) fn monitor(&self) -> MutexGuard<'_, Monitor> {
-        let admitted = Arc::clone(&lock(&self.admitted));
         let mut monitor = lock(&self.monitor);
-        monitor.drain(&admitted);
+        monitor.drain();
         monitor
     }
 
@@ -217,6 +216,9 @@ impl Examiner {
             member.admin_url = peer_network_maintenance::admin_url(NodeId(member.node));
             member.unencrypted = peer_network_maintenance::peers()
                 .is_some_and(|peers| peers.is_unencrypted(NodeId(member.node)));
+        }
+        if self.has_venue {
+            order_port_status::add(&mut status, &self.start, &Arc::clone(&lock(&self.admitted)));
         }
         status.issues.extend(self.start.rehearsal.clone());
         status.issues.extend(self.order_address_issue(&status.replication));

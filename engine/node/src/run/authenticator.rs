@@ -57,6 +57,7 @@ pub(crate) fn start(
             let _ = cpu::confine_current(&housekeeping);
         }
         let mut authenticator = Authenticator::new(valid(&admitted), links, verifier);
+        authenticator.require_tls(admitted.tls_only.clone(), admitted.plaintext);
         let mut pending = None;
         let mut refusals = Refusals::default();
         while !stop.load(Ordering::Acquire) {
@@ -65,6 +66,7 @@ pub(crate) fn start(
                 admitted = newest;
                 pending = Some(sender);
                 authenticator.know(valid(&admitted));
+                authenticator.require_tls(admitted.tls_only.clone(), admitted.plaintext);
                 authenticator.require(admitted.is_required);
                 authenticator.confirm(admitted.term);
             }

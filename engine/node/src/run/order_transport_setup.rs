@@ -1,8 +1,9 @@
 //! Opens the order port with the configured transport, and runs the AF_XDP loader.
 //!
 //! Invariants: the kernel always listens too, so it serves whatever AF_XDP does not.
-//! Not here: the transports (gavel-io).
+//! Not here: the transports (gavel-io), TLS (gavel-tls).
 
+use super::handshakes::{self, Handshakes};
 use crate::events::{self, Kind, event};
 use crate::exit::{self, Failure};
 use crate::feed;
@@ -12,26 +13,35 @@ use gavel_config::Settings;
 use gavel_contract::MemoryLine;
 use gavel_io::clock::SystemClock;
 use gavel_io::tcp::{self, TcpEgress, TcpIngress};
+use gavel_io::thread_wakeup::Unparker;
 use gavel_io::transport::stack_bytes;
 use gavel_io::xdp::{self, Device, Loader, Redirect, SocketSetup, State};
+use gavel_tls::{TlsEgress, TlsIngress};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use std::net::SocketAddr;
 use std::os::fd::RawFd;
 use std::path::Path;
+use std::sync::Arc;
 
-pub(crate) struct Transport {
-    pub(crate) ingress: TcpIngress,
-    pub(crate) egress: TcpEgress,
+pub(super) type OrderIngress = TlsIngress<TcpIngress>;
+pub(super) type OrderEgress = TlsEgress<TcpEgress>;
+
+pub(super) struct Transport {
+    pub(crate) address: SocketAddr,
+    pub(crate) ingress: OrderIngress,
+    pub(crate) egress: OrderEgress,
+    pub(crate) handshakes: Handshakes,
     /// The AF_XDP device for the peer network, if any.
     pub(crate) peers: Option<Device>,
     /// The file descriptors whose readiness wakes a sleeping tile.
     pub(crate) readiness: Vec<RawFd>,
     /// The transports in use, for the start's output.
     pub(crate) names: Vec<String>,
-    /// What AF_XDP and its TCP stack have allocated.
+    /// What TLS, AF_XDP and its TCP stack have allocated.
     pub(crate) memory: Vec<MemoryLine>,
 }
 
-pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Failure> {
+pub(super) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Failure> {
     let Settings { listen, transport, plan, .. } = &start.settings;
     if plan.feed.is_some() {
         tcp::raise_file_limit(plan.session.connections() + feed::FILES_MAX)
@@ -66,7 +76,15 @@ pub(crate) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Fail
     });
     names.push(if ring.is_some() { "kernel TCP, io_uring" } else { "kernel TCP, epoll" }.into());
     readiness.extend(ring);
-    Ok(Transport { ingress, egress, peers, readiness, names, memory })
+    let address = ingress.local_address();
+    let slots = plan.session.connections() as usize;
+    memory.push(MemoryLine { what: "buffers of TLS", bytes: gavel_tls::memory_bytes(slots) });
+    let unparkers: [Arc<Unparker>; handshakes::THREADS] = Default::default();
+    let wakers = unparkers.iter().map(Unparker::waker).collect();
+    let (ingress, egress, handshakers) =
+        gavel_tls::wrap((ingress, egress), slots, &start.identity.own, wakers);
+    let handshakes = Handshakes(handshakers.into_iter().zip(unparkers).collect());
+    Ok(Transport { address, ingress, egress, handshakes, peers, readiness, names, memory })
 }
 
 /// The AF_XDP device of each configured interface. Starts a thread that replaces lost sockets.

@@ -11,6 +11,8 @@ use std::path::PathBuf;
 #[derive(Clone, Debug)]
 pub struct Start {
     pub(crate) admin: AdminFiles,
+    /// Empty until the node has locked its data directory.
+    pub(crate) identity: std::sync::Arc<crate::venue_identity::VenueIdentity>,
     pub(crate) redirects: Vec<gavel_io::xdp::Redirect>,
     pub(crate) config_file: Option<PathBuf>,
     /// The configuration keys that flags override, with their values.

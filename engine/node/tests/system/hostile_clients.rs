@@ -557,13 +557,12 @@ fn a_thousand_idle_connections_cost_nobody_and_are_closed_in_time() {
 
 #[test]
 fn connections_beyond_the_limit_are_told_so_and_those_within_live_on() {
-    const MAX: usize = 16;
-    let config = Config { connections_max: MAX as u32, ..Config::default() };
+    const MAX: u32 = 4;
+    let config = Config { connections_max: MAX, ..Config::default() };
     beside_a_healthy_client(&config, |node| {
+        // The healthy client uses one connection slot.
+        let within: Vec<_> = (1..MAX).map(|nth| Client::begin(node.address, S + nth)).collect();
         for _ in 0..3 {
-            // The healthy client uses one connection slot.
-            let mut within: Vec<Client> =
-                (1..MAX).map(|_| Client::connect(node.address, S)).collect();
             let mut beyond: Vec<Client> =
                 (0..50).map(|_| Client::connect(node.address, S)).collect();
             for (n, client) in beyond.iter_mut().enumerate() {
@@ -573,11 +572,24 @@ fn connections_beyond_the_limit_are_told_so_and_those_within_live_on() {
                 }
                 client.hear_the_end(TerminationCode::NoRoom);
             }
-            for client in &mut within {
-                client.send(&client_frames::terminate(S));
-                client.hear_the_end(TerminationCode::Finished);
-            }
         }
+        within.into_iter().for_each(Client::end);
+    });
+}
+
+#[test]
+fn silent_connections_give_way_to_a_client_that_logs_on() {
+    const MAX: u32 = 16;
+    let config = Config { connections_max: MAX, ..Config::default() };
+    beside_a_healthy_client(&config, |node| {
+        let mut silent: Vec<_> = (1..MAX).map(|_| Client::connect(node.address, S)).collect();
+        let firm = Client::begin(node.address, S);
+        silent[0].hear_the_end(TerminationCode::NoRoom);
+        for client in &mut silent[1..] {
+            client.send(&client_frames::terminate(S));
+            client.hear_the_end(TerminationCode::Finished);
+        }
+        firm.end();
     });
 }
 

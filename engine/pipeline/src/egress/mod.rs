@@ -446,6 +446,7 @@ impl<P: Port> Egress<P> {
         self.control_watch.has_input(|| {
             self.links.requests.has_news()
                 || self.pages.are_back()
+                || self.port.has_news()
                 || self.links.speaker.as_ref().is_some_and(SpeakerLinks::have_news)
                 || self.resets.as_ref().is_some_and(Reader::has_news)
         })
@@ -474,7 +475,7 @@ impl<P: Port> Agent for Egress<P> {
         let mut work = 0;
         let has_control_input = self.has_control_input();
         if has_control_input {
-            work += self.take_requests(now);
+            work += self.take_requests(now) + self.port.take_news();
             while let Some((slot, next, state)) = self.resets.as_mut().and_then(Reader::pop) {
                 self.begin(slot, state);
                 self.go_on(slot, next, state);

@@ -141,23 +141,25 @@ impl<P: Ingress> Handler<P> {
             let wait = self.read_while_held(conn);
             self.park(conn, wait);
         } else if conn.wait == Wait::Event
-            && (conn.has_session() || self.may_read_logon(conn, now))
-            && self.read_frame(conn)
+            && if conn.has_session() { self.read_frame(conn) } else { self.read_logon(conn, now) }
         {
             self.park(conn, Wait::Turn);
         }
     }
 
-    /// True if a connection without a session waits for neither authenticator nor machine.
+    /// As [`Handler::read_frame`] for a connection without a session, unless it waits for the
+    /// authenticator or the machine.
     #[cold]
-    fn may_read_logon(&mut self, conn: &mut Conn, now: Nanos) -> bool {
+    fn read_logon(&mut self, conn: &mut Conn, now: Nanos) -> bool {
         if !self.ask_authenticator(conn) {
             conn.acceptor.on_not_read(now);
             self.wake(conn);
             return false;
         }
         conn.queued_at = now;
-        !conn.acceptor.is_waiting()
+        let has_frame = !conn.acceptor.is_waiting() && self.read_frame(conn);
+        self.ask_for_challenge(conn, now);
+        has_frame
     }
 
     /// Takes the next step in closing a connection. Its unhandled input is dropped.

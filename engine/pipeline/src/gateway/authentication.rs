@@ -5,7 +5,7 @@
 
 use super::frame_dispatch::Times;
 use super::{Conn, Gateway, Handler};
-use crate::connection_events::{FromAuthenticator, ToAuthenticator, ToEgress};
+use crate::connection_events::{FromAuthenticator, Plaintext, ToAuthenticator};
 use gavel_contract::Ingress;
 use gavel_link::{Reader, Writer};
 use gavel_types::{
@@ -41,6 +41,16 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
+    /// Lets clients on other hosts in without a key, while the venue requires none.
+    pub fn open_to_all(&mut self) {
+        self.is_open_to_all = true;
+    }
+
+    /// Says which clients may use plain text. It only decides how long a Challenge waits.
+    pub fn expect_plaintext(&mut self, plaintext: Plaintext) {
+        self.plaintext = plaintext;
+    }
+
     /// Turns authentication on or off. Connections that were opened the other way are ended.
     #[cold]
     pub fn require_keys(&mut self, is_on: bool) {
@@ -61,8 +71,8 @@ impl<P: Ingress> Gateway<P> {
             taken += 1;
             match answer {
                 FromAuthenticator::Challenge { conn: id, nonce } => {
-                    if self.conns.find(id).is_some_and(|conn| !conn.was_closed()) {
-                        self.handler.links.requests.push(ToEgress::Challenge { conn: id, nonce });
+                    if let Some(conn) = self.conns.find(id).filter(|conn| !conn.was_closed()) {
+                        self.handler.send_challenge(conn, nonce);
                     }
                 }
                 FromAuthenticator::Verified { conn: id, identity } => {
@@ -74,6 +84,7 @@ impl<P: Ingress> Gateway<P> {
                 }
                 FromAuthenticator::Withdrawn { conn } => self.end(conn, WITHDRAWN),
                 FromAuthenticator::Required(is_on) => self.require_keys(is_on),
+                FromAuthenticator::Plaintext(plaintext) => self.expect_plaintext(plaintext),
                 FromAuthenticator::Current(term) => self.trust_keys_through(term),
             }
         }
@@ -82,6 +93,16 @@ impl<P: Ingress> Gateway<P> {
 }
 
 impl<P: Ingress> Handler<P> {
+    /// Passes a note on to the authenticator's thread, which logs it. It is dropped unless that
+    /// leaves room for requests.
+    pub(super) fn tell_operator(&mut self, note: ToAuthenticator) {
+        if let Some(AuthenticatorRings { questions, .. }) = &mut self.links.authenticator
+            && questions.has_room(questions.depth() / 2 + 1)
+        {
+            questions.push_and_wake(note);
+        }
+    }
+
     /// Sends the connection's pending request to the authenticator. False if its ring is full.
     pub(super) fn ask_authenticator(&mut self, conn: &mut Conn) -> bool {
         let Some(rings) = &mut self.links.authenticator else { return true };

@@ -29,6 +29,7 @@
 //! Not here: the session protocol (the acceptor).
 
 use super::HELD_BYTES;
+use super::challenge::Challenge;
 use super::decode::{AskedRule, MessageSet};
 use super::frame_reader::{Input, LastRead};
 use super::leadership::NOT_LEADING;
@@ -105,6 +106,7 @@ pub(super) struct Conn {
     pub(super) reads: (Numbers, bool),
     /// A request for which the authenticator's ring has had no room yet.
     pub(super) question: Option<ToAuthenticator>,
+    pub(super) challenge: Challenge,
     /// Until it has a session: since when its next frame has waited for a turn (monotone).
     pub(super) queued_at: Nanos,
     /// The connection's position in opening order.
@@ -130,6 +132,7 @@ impl Conn {
             asked_rule: AskedRule::Nothing,
             reads: Default::default(),
             question: None,
+            challenge: Challenge::NotNeeded,
             queued_at: Nanos(0),
             number,
         }
@@ -171,9 +174,10 @@ impl Conn {
         self.is_open() && !self.is_held && !self.acceptor.is_waiting()
     }
 
-    /// When silence ends it (monotone).
-    pub(super) fn expires_at(&self) -> Nanos {
-        self.acceptor.expires_at().filter(|_| self.is_open()).unwrap_or(NEVER)
+    /// When silence ends it, or makes its Challenge due (monotone).
+    pub(super) fn timer_at(&self) -> Nanos {
+        let expires_at = self.acceptor.expires_at().filter(|_| self.is_open());
+        expires_at.map_or(NEVER, |it| it.min(self.challenge.due_at()))
     }
 
     /// Marks it as ended. The first reason given is kept.

@@ -40,6 +40,7 @@ impl<P: Ingress> Gateway<P> {
                     });
                     conn.acceptor.on_established(slot, keepalive_ms, client_next_seq, ended_at);
                     conn.acceptor.on_not_read(now);
+                    self.pending.remove(id);
                     if conn.messages >= MessageSet::FirmQueries {
                         conn.acceptor.on_expected(expected_seq);
                     }
@@ -70,7 +71,7 @@ impl<P: Ingress> Gateway<P> {
     /// Goes on with a connection that has its answer: it is read, and can time out, again.
     pub(super) fn resume(&mut self, id: ConnId) {
         if let Some(conn) = self.conns.find(id) {
-            self.timers.note(conn.expires_at());
+            self.timers.note(conn.timer_at());
             self.handler.wake(conn);
         }
     }
@@ -88,6 +89,7 @@ impl<P: Ingress> Gateway<P> {
             self.handler.woken.retain(|slot| *slot != conn.slot());
         }
         self.ordinary -= u32::from(!conn.acceptor.is_spare());
+        self.pending.remove(id);
         self.handler.port.release(id);
     }
 }

@@ -4,6 +4,7 @@
 //! authenticator.
 //! Not here: whose turn it is (arrival_order.rs); what a client may send (decode.rs).
 
+use super::challenge::Challenge;
 use super::input_quota::{SESSION_WEIGHT, extra_weight};
 use super::leadership::NOT_LEADING;
 use super::{Conn, Handler, Life, authentication};
@@ -80,10 +81,22 @@ impl<P: Ingress> Handler<P> {
                 self.admit_mass_quote(conn, command, &frame, times);
             }
             (verdict, _) => {
-                self.counts.wrong_logons += u64::from(authentication::is_for_credentials(&verdict));
+                if authentication::is_for_credentials(&verdict) {
+                    self.note_wrong_logon(conn);
+                }
                 self.carry_out(conn, verdict, times);
             }
         }
+    }
+
+    /// Notes a logon that lacks a key, or has one where the venue takes none.
+    #[cold]
+    fn note_wrong_logon(&mut self, conn: &Conn) {
+        let address = self.port.origin(conn.id()).address;
+        self.tell_operator(match conn.challenge {
+            Challenge::NotNeeded => ToAuthenticator::UnwantedKey(address),
+            _ => ToAuthenticator::NoKey(address),
+        });
     }
 
     pub(super) fn carry_out(&mut self, conn: &mut Conn, verdict: Verdict, times: Times) {
@@ -102,7 +115,8 @@ impl<P: Ingress> Handler<P> {
                 self.admit(command, times);
             }
             Verdict::Verify(claim) => {
-                conn.question = Some(ToAuthenticator::Verify { conn: id, claim });
+                let origin = self.port.origin(id);
+                conn.question = Some(ToAuthenticator::Verify { conn: id, claim, origin });
                 self.ask_authenticator(conn);
             }
             Verdict::Fills(query) => self.links.requests.push(ToEgress::Fills { conn: id, query }),

@@ -1,6 +1,7 @@
 //! Tests of the gateway alone, with fake clients and rings that the test drains.
 
 mod arrival_order;
+mod logons;
 mod mass_cancels;
 mod timers;
 

@@ -40,7 +40,10 @@ impl<P: Ingress> Gateway<P> {
             } else if let Some(close) = conn.acceptor.on_timer(now) {
                 handler.end(conn, close);
             }
-            timers.note(conn.expires_at());
+            if now >= conn.challenge.due_at() {
+                handler.ask_for_challenge(conn, now);
+            }
+            timers.note(conn.timer_at());
         }
     }
 

@@ -1,6 +1,6 @@
 //! Test clients that send frames to a node's ports and read its answers.
 
-use gavel_contract::{Deadline, Egress, Ingress, IngressEvent, Now, Received, Sent};
+use gavel_contract::{Deadline, Egress, Ingress, IngressEvent, Now, Origin, Received, Sent};
 use gavel_types::{AckRule, ConnId, FlowType, Nanos, ReportNo, SeqNo, TerminationCode};
 use gavel_wire::client::{self, Credentials, Establish, LastReport, Negotiate};
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, split_server};
@@ -32,6 +32,8 @@ struct Pipe {
     is_closed: bool,
     told: Vec<u8>,
     is_finished: bool,
+    /// `None` for plain text on loopback.
+    origin: Option<Origin>,
 }
 
 #[derive(Debug, Default)]
@@ -66,6 +68,13 @@ impl Net {
         state.pipes.insert(conn.0, Pipe::default());
         state.events.push_back(IngressEvent::Opened(conn));
         conn
+    }
+
+    /// Changes what the node finds out about a connection, and has it look.
+    pub(crate) fn set_origin(&self, conn: ConnId, origin: Origin) {
+        let mut state = self.lock();
+        state.pipes.get_mut(&conn.0).expect("it is open").origin = Some(origin);
+        state.events.push_back(IngressEvent::Readable(conn));
     }
 
     pub(crate) fn say(&self, conn: ConnId, encode: impl FnOnce(&mut [u8]) -> usize) {
@@ -245,6 +254,10 @@ impl Ingress for Net {
     }
 
     fn release(&mut self, _: ConnId) {}
+
+    fn origin(&self, conn: ConnId) -> Origin {
+        self.lock().pipes[&conn.0].origin.unwrap_or(Origin::LOOPBACK)
+    }
 }
 
 impl Egress for Net {

@@ -324,6 +324,7 @@ impl<M: OrderMachine> Sessioned<M> {
     /// Publishes the imbalance of the instrument that has waited longest, unless it is unchanged.
     fn tell_imbalance(&mut self, sink: &mut Sink<'_>) {
         let extent = self.reference_data.settings().unwrap_or_default().imbalances;
+        let extent = extent.under(self.regime.rules);
         let works_in_steps = self.feed_works_in_steps();
         let rechecks = self.has(Feature::ExecutablePrices);
         let feed = &mut self.feed;

@@ -160,7 +160,7 @@ fn an_auction_tells_its_imbalance_and_one_cross() {
     assert_eq!(venue.turn_to(TradingPhase::Halt), "H1 Halted");
     assert_eq!(venue.turn_to(TradingPhase::OpeningAuction), "H1 Call, I 0@0 NoCross 0");
     assert_eq!(venue.tells(NewOrder { display_qty: Qty(2), ..order(1, Buy, 12, 5) }), "A9 Buy 2@5");
-    assert_eq!(venue.tells(order(2, Sell, 10, 5)), "A10 Sell 10@5, I 10@5 Buy 2");
+    assert_eq!(venue.tells(order(2, Sell, 10, 5)), "A10 Sell 10@5, I 2@5 Sell 8");
     venue.restart();
     let uncross = "C9 2 #1, A13 Buy 2@5, C10 10 #1, Q 10@5 Halt, H1 Trading";
     assert_eq!(venue.turn_to(TradingPhase::Continuous), uncross);
@@ -172,9 +172,9 @@ fn an_imbalance_tells_as_much_of_an_iceberg_as_the_venue_chooses() {
     venue.turn_to(TradingPhase::OpeningAuction);
     venue.tells(NewOrder { display_qty: Qty(10), ..order(1, Sell, 1_000, 5) });
     venue.tells(order(2, Sell, 7, 6));
-    assert!(venue.tells(order(3, Buy, 38, 5)).ends_with("I 38@5 Sell 10"));
-    venue.must(|it| it.settings(&SettingsEntry { imbalances: Imbalances::Displayed, ..zeroed() }));
-    assert_eq!(venue.told(), "I 10@5 Buy 28");
+    assert!(venue.tells(order(3, Buy, 38, 5)).ends_with("I 10@5 Buy 28"));
+    venue.must(|it| it.settings(&SettingsEntry { imbalances: Imbalances::Full, ..zeroed() }));
+    assert_eq!(venue.told(), "I 38@5 Sell 10");
     venue.must(|it| it.settings(&SettingsEntry { imbalances: Imbalances::Off, ..zeroed() }));
     assert!(!venue.tells(order(4, Buy, 2_000, 5)).contains('I'));
 }

@@ -46,6 +46,7 @@ pub(super) fn unowned(key: &SessionKey) -> ClientKey {
         is_revoked: false,
         is_gateway,
         is_custodian: false,
+        needs_tls: false,
         is_final: false,
         origin: KeyOrigin::default(),
         replaced: Vec::new(),
@@ -216,6 +217,11 @@ impl Planner<'_> {
         new.key.sessions =
             given.sessions.as_deref().map_or(Ok(new.key.sessions), parse_sessions)?;
         new.is_revoked |= given.revoked == Some(true);
+        new.needs_tls = match given.plaintext {
+            Some(true) => false,
+            Some(false) => self.require(Feature::Tls, "plaintext").map(|()| true)?,
+            None => old.map_or(self.before.rules.has(Feature::Tls), |it| it.needs_tls),
+        };
         new.firm = given.firm.as_deref().map_or(Ok(new.firm), |name| firm_named(name, firms))?;
         self.check_firm_of(&new)?;
         self.check_sessions_of(&new, old)?;
@@ -288,7 +294,7 @@ impl Planner<'_> {
         if !is_revoked {
             new.origin = KeyOrigin { revision: self.before.revision + 1, is_file };
         }
-        let document = |it: &ClientKey| state_to_documents::key(it, self.after.firm_name(it.firm));
+        let document = |it: &ClientKey| state_to_documents::whole_key(&self.after, it);
         let fields = differences(old.map(document).as_ref(), &document(&new));
         self.say(match old {
             Some(old) if is_revoked && !old.is_revoked => format!(
@@ -334,7 +340,8 @@ impl Planner<'_> {
             is_gateway,
             is_final,
             is_custodian: new.is_custodian,
-            reserved: [0; 3],
+            needs_tls: new.needs_tls,
+            reserved: [0; 2],
         };
         self.plan.draft.key(key_id, &entry, &new.text());
         self.after.keys.insert(key_id, new);

@@ -14,19 +14,26 @@ impl Planner<'_> {
         let invalid = || {
             InvalidField::new("imbalances", format!("is {word:?}"), "Write full, displayed or off")
         };
-        let found = Imbalances::ALL.iter().find(|it| state_to_documents::imbalances(**it) == word);
-        let extent = *found.ok_or_else(|| place.refuse(invalid()))?;
-        if self.after.settings.unwrap_or_default().imbalances == extent {
+        let found = [Imbalances::Full, Imbalances::Displayed, Imbalances::Off]
+            .into_iter()
+            .find(|it| state_to_documents::imbalances(*it) == word);
+        let extent = found.ok_or_else(|| place.refuse(invalid()))?;
+        let rules = self.before.rules;
+        if self.after.settings.unwrap_or_default().imbalances.under(rules) == extent {
             return Ok(());
         }
         self.require(Feature::CompleteMarketData, "imbalances")
             .map_err(|invalid| place.refuse(invalid))?;
         let settings = self.after.settings.get_or_insert_default();
-        settings.imbalances = extent;
+        // A member that knows only older rules could not read `Full`.
+        let is_usual = Imbalances::Usual.under(rules) == extent;
+        settings.imbalances = if is_usual { Imbalances::Usual } else { extent };
         self.plan.draft.settings(settings);
         self.say(String::from(match extent {
             Imbalances::Full => "The feed's imbalances count the hidden part of icebergs.",
-            Imbalances::Displayed => "The feed's imbalances count displayed quantities only.",
+            Imbalances::Usual | Imbalances::Displayed => {
+                "The feed's imbalances count displayed quantities only."
+            }
             Imbalances::Off => "The feed sends no imbalances.",
         }));
         Ok(())

@@ -173,7 +173,11 @@ impl Seed {
         let mut taken = Self { withdrawn, agreed, replaced: last.replaced.clone(), ..self.clone() };
         planner.seed_hours(last, self, since)?;
         let mut ignored = planner.seed_names(last, self);
-        ignored.extend(planner.seed_keys(last, &mut taken, (keys, is_fresh)));
+        // A log from before the reference data has had its keys in the file alone.
+        let has_old_keys =
+            venue.settings.is_none() && (since > Nanos(0) || !venue.keys_in_use.is_empty());
+        let need_tls = venue.rules.has(Feature::Tls) && !has_old_keys;
+        ignored.extend(planner.seed_keys(last, &mut taken, (keys, is_fresh), need_tls));
         planner.claim_keys(&taken, &last.inherited);
         let left = unclaimed(&planner.after).map(|it| it.key.identity.key_id);
         taken.inherited = left.filter(|id| last.inherited.contains(id)).collect();

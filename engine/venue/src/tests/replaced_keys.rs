@@ -47,3 +47,28 @@ fn only_a_reload_of_the_file_that_replaced_a_key_brings_it_back() {
         assert_eq!(ignored, Vec::from_iter((!is_fresh).then_some(why)));
     }
 }
+
+fn needs_tls(venue: &Venue) -> Vec<bool> {
+    venue.in_force().valid_keys().map(|it| it.needs_tls).collect()
+}
+
+#[test]
+fn only_the_keys_of_a_log_from_before_the_reference_data_keep_plain_text() {
+    for (since, is_new) in [(Nanos(0), true), (NOON, false)] {
+        let mut venue = Venue::started(RulesVersion::CURRENT, WITH_KEYS);
+        let keys = parse_keys("keys.toml", &entry(1, 1), |_| true).unwrap();
+        let seed = Seed::new(&venue.settings, &keys);
+        let state = (&venue.in_force(), &venue.last);
+        let planned = seed.plan(state, (&keys, false), since, venue.context());
+        venue.commit(&planned.unwrap().plan);
+        assert_eq!(needs_tls(&venue), [is_new]);
+    }
+}
+
+#[test]
+fn a_public_key_that_replaces_another_does_not_inherit_its_plain_text() {
+    let mut venue = Venue::founded(WITH_KEYS, &entry(1, 1));
+    assert_eq!(needs_tls(&venue), [false]);
+    venue.reload(&entry(1, 9), true);
+    assert_eq!(needs_tls(&venue), [true]);
+}

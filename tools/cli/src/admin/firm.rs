@@ -112,6 +112,15 @@ pub(crate) enum KeyVerb {
         #[command(flatten)]
         change: ChangeArgs,
     },
+    /// Change a key, such as whether it may use plain text. Connections that lose a right end.
+    Change {
+        /// The key's name or id.
+        name: String,
+        #[command(flatten)]
+        settings: Flags<Key>,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
     /// Revoke a key for good. Its connections end; its resting orders stay.
     Revoke {
         /// The key's name or id.
@@ -201,6 +210,9 @@ pub(super) fn run_key(verb: &KeyVerb) -> Result<Outcome> {
                 ..key.settings.document()
             };
             post(change, "keys", json!(key))
+        }
+        KeyVerb::Change { name, settings, change } => {
+            send(change, &format!("PATCH /admin/keys/{}", encode(name)), json!(settings.document()))
         }
         KeyVerb::Revoke { name, change } => {
             send(change, &format!("DELETE /admin/keys/{}", encode(name)), json!({}))

@@ -65,11 +65,14 @@ pub(super) fn firms(answer: &Value) -> Lines {
 }
 
 pub(super) fn keys(answer: &Value) -> Lines {
-    let Keys { requires_keys, keys } = parse(answer)?;
-    let mut lines = table_of("id name firm role revoked public_key", keys);
+    let Keys { requires_keys, keys, fingerprint } = parse(answer)?;
+    let mut lines = table_of("id name firm role plaintext revoked public_key", keys);
     if !requires_keys {
         lines.push("Authentication is off: clients need no key.".into());
     }
+    lines.extend(
+        fingerprint.map(|it| format!("The venue's fingerprint: {}", gavel_text::printable(&it))),
+    );
     Ok(lines)
 }
 

@@ -1,7 +1,7 @@
 //! A node's status as lines for a terminal of 80 columns, the most urgent first.
 
 use crossterm::style::{Color, StyledContent, Stylize};
-use gavel_api::model::{AssetTotals, Replication, Session, Severity, Status};
+use gavel_api::model::{AssetTotals, OrderPort, Replication, Session, Severity, Status};
 use gavel_text::printable;
 use gavel_types::Term;
 use indicatif::{HumanBytes, HumanCount};
@@ -14,8 +14,22 @@ type Lines = Vec<Line>;
 
 /// What `gavel status` prints.
 pub(super) fn summary(status: &Status) -> Lines {
-    [verdict(status), vec![String::new().stylize()], figures(status), peers(&status.replication)]
-        .concat()
+    let port = status.order_port.as_ref().map(order_port).unwrap_or_default();
+    let gap = vec![String::new().stylize()];
+    [verdict(status), gap, figures(status), port, peers(&status.replication)].concat()
+}
+
+fn order_port(OrderPort { fingerprint, plaintext_keys }: &OrderPort) -> Lines {
+    const NAMED_MAX: usize = 8;
+    let mut lines = Vec::from_iter(fingerprint.as_ref().map(|it| format!("Fingerprint  {it}")));
+    if !plaintext_keys.is_empty() {
+        let mut names = plaintext_keys[..plaintext_keys.len().min(NAMED_MAX)].join(", ");
+        if let rest @ 1.. = plaintext_keys.len().saturating_sub(NAMED_MAX) {
+            names += &format!(" and {rest} more (`gavel venue key show`)");
+        }
+        lines.push(format!("Plain text   allowed for the keys {names}"));
+    }
+    lines.iter().map(|line| printable(line).stylize()).collect()
 }
 
 /// What `gavel top` shows, with the lines about the market.

@@ -23,6 +23,8 @@ pub(crate) struct SteerArgs {
     /// Key file with the role admin (from gaveld --make-key); needed if the node has sessions.keys.
     #[arg(long, global = true, value_name = "FILE")]
     pub key: Option<PathBuf>,
+    #[command(flatten)]
+    pub tls: gavel_command::tls::TlsArgs,
     /// Request id; it is repeated in the answer and recorded in the log.
     #[arg(long, global = true, value_name = "NUMBER", default_value_t = 1,
           value_parser = clap::value_parser!(u64).range(1..u64::MAX))]

@@ -135,9 +135,10 @@ fn connect(args: &SteerArgs) -> Result<Client> {
         ..ClientConfig::new(addrs[0], session::new_operator_uuid())
     };
     let config = ClientConfig { addrs, ..config };
-    let history = newest_history(&config);
+    let history = newest_history(&config, &args.tls);
     let client = Client::connect_following(config, Follow::Any);
     let mut client = client.context("cannot create a client")?;
+    args.tls.configure(&mut client);
     client.require_history(history);
     client.read_notices();
     let polled = client.poll_until(args.timeout(), &mut |_| {}, Client::is_established);

@@ -56,6 +56,8 @@ pub(crate) struct TradeArgs {
     /// The client's key, as gaveld --make-key wrote it; needed where the node has sessions.keys.
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
+    #[command(flatten)]
+    tls: gavel_command::tls::TlsArgs,
     /// The account of the orders (tag 1).
     #[arg(long, value_name = "NUMBER", default_value_t = 0)]
     account: u32,
@@ -129,8 +131,9 @@ impl<'a> Desk<'a> {
         let nodes = args.connect.clone();
         let names = Lookups::follow(addrs.clone(), move || session::look_up(&nodes));
         let config = ClientConfig { addrs, ..config };
-        let history = newest_history(&config);
+        let history = newest_history(&config, &args.tls);
         let mut client = Client::connect_following(config, Follow::Any)?;
+        args.tls.configure(&mut client);
         client.require_history(history);
         client.read_notices();
         blotter.settlements = client.settlements();

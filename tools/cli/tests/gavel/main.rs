@@ -59,6 +59,7 @@ mod snapshot;
 mod steer;
 mod supervision;
 mod tables;
+mod tls;
 mod trade;
 mod trades;
 mod transcript;

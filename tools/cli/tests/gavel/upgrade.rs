@@ -56,10 +56,10 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
             follows(0);
         }
         operate(dir, "verify nodes --wait 30");
-        assert_eq!(operate(dir, "upgrade nodes")["matching_rules"], 6);
+        assert_eq!(operate(dir, "upgrade nodes")["matching_rules"], 7);
         operate(dir, "verify nodes --wait 30");
     });
-    assert_eq!([0, 1, 2].map(|at| follows(at).matching_rules), [6; 3]);
+    assert_eq!([0, 1, 2].map(|at| follows(at).matching_rules), [7; 3]);
     assert_eq!(operate(dir, "upgrade nodes")["changed"], false);
     wait("the venue is founded", &mut || {
         (show().1["entries"][0]["changes"][0] == "The venue is founded.").then_some(())

@@ -18,12 +18,13 @@
 use super::{Client, Link, is_made};
 use crate::event::{DisconnectReason, Event};
 use crate::initiator::{Finding, Inquiry};
+use crate::key::Challenge;
 use crate::silence::{QUIET, Silence};
+use crate::stream::Stream;
 use gavel_wire::frame::{SHORT_CLIENT_FRAME_BYTES, split_server};
 use gavel_wire::server::{self, MAX_SERVER_FRAME_BYTES, ServerMessage};
 use mio::net::TcpStream;
 use mio::{Interest, Token};
-use std::io::{ErrorKind, Read, Write};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -49,7 +50,7 @@ pub struct Probes {
 
 /// The connection to a node that is being probed.
 struct Visit {
-    stream: TcpStream,
+    stream: Stream<TcpStream>,
     addr: SocketAddr,
     since: Instant,
     is_connected: bool,
@@ -101,7 +102,7 @@ impl Client {
     #[must_use]
     pub fn borrow_socket(&self) -> Option<std::os::fd::BorrowedFd<'_>> {
         let Link::Open { stream } = &self.link else { return None };
-        Some(std::os::fd::AsFd::as_fd(stream))
+        Some(std::os::fd::AsFd::as_fd(stream.socket()))
     }
 
     /// Replaces the addresses that are tried, up to 31, when the members or their addresses have
@@ -208,7 +209,7 @@ impl Client {
     /// Makes the probe connection the session's connection.
     fn go_over(
         &mut self,
-        stream: TcpStream,
+        stream: Stream<TcpStream>,
         addr: SocketAddr,
         inquiry: &Inquiry,
         sink: &mut impl FnMut(Event<'_>),
@@ -233,6 +234,7 @@ impl Client {
         // Tokens are unused: any readiness triggers a poll.
         let interest = Interest::READABLE | Interest::WRITABLE;
         self.poll.registry().register(&mut stream, Token(1), interest).ok()?;
+        let stream = self.wrap(stream, addr);
         Some(Visit { stream, addr, since: now, is_connected: false, inquiry: None })
     }
 
@@ -240,17 +242,23 @@ impl Client {
     fn step(&mut self, now: Instant) -> Step {
         let Some(visit) = &mut self.elsewhere.visit else { return Step::Over };
         if !visit.is_connected {
-            match is_made(&visit.stream) {
-                Ok(true) if visit.stream.set_nodelay(true).is_ok() => {}
+            match is_made(visit.stream.socket()) {
+                Ok(true) if visit.stream.socket().set_nodelay(true).is_ok() => {}
                 Ok(false) if now - visit.since < CONNECT_MAX => return Step::Waits,
                 _ => return Step::Over,
             }
             visit.is_connected = true;
             visit.since = now;
-            // A client with a key waits for the challenge first.
-            if self.config.key.is_none() && !self.inquire(&[0; 32]) {
-                return Step::Over;
-            }
+        }
+        let unanswered = if now - visit.since > ANSWER_MAX { Step::Over } else { Step::Waits };
+        match visit.stream.open(&self.trust) {
+            Ok(true) => {}
+            Ok(false) => return unanswered,
+            Err(_) => return Step::Over,
+        }
+        // A client with a key waits for the challenge first.
+        if self.config.key.is_none() && visit.inquiry.is_none() && !self.inquire([0; 32]) {
+            return Step::Over;
         }
         loop {
             if let Some(step) = self.understand() {
@@ -261,24 +269,22 @@ impl Client {
                 return Step::Over;
             };
             match visit.stream.read(&mut input[*input_used..]) {
-                Ok(0) => return Step::Over,
+                Ok(0) => return unanswered,
                 Ok(bytes) => *input_used += bytes,
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) if error.kind() != ErrorKind::WouldBlock => return Step::Over,
-                Err(_) if now - visit.since > ANSWER_MAX => return Step::Over,
-                Err(_) => return Step::Waits,
+                Err(_) => return Step::Over,
             }
         }
     }
 
     /// Sends Establish on the probe connection; false if it cannot be written at once.
-    fn inquire(&mut self, nonce: &[u8; 32]) -> bool {
+    fn inquire(&mut self, nonce: [u8; 32]) -> bool {
         let now = self.now();
         let Some(visit) = &mut self.elsewhere.visit else { return false };
         let mut frame = [0; SHORT_CLIENT_FRAME_BYTES];
-        let (inquiry, bytes) = self.session.inquire(now, nonce, &mut frame);
+        let challenge = Challenge { nonce, venue: visit.stream.venue() };
+        let (inquiry, bytes) = self.session.inquire(now, &challenge, &mut frame);
         visit.inquiry = Some(inquiry);
-        visit.stream.write(&frame[..bytes]).is_ok_and(|written| written == bytes)
+        visit.stream.write(&frame[..bytes]) == Ok(bytes)
     }
 
     /// Decodes what the probed node has sent; `None` if there is no answer yet.
@@ -296,7 +302,7 @@ impl Client {
         let whole = frame.whole_bytes;
         input.copy_within(whole..*input_used, 0);
         *input_used -= whole;
-        if self.config.key.is_some() && !self.inquire(&nonce) {
+        if self.config.key.is_some() && !self.inquire(nonce) {
             return Some(Step::Over);
         }
         self.understand()

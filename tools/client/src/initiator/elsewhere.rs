@@ -11,6 +11,7 @@
 use super::finish::Finish;
 use super::handshake::encode_opening;
 use super::{Initiator, Now, Standing, State};
+use crate::key::Challenge;
 use gavel_types::{Nanos, SeqNo, SessionUuid, Term};
 use gavel_wire::client::LastReport;
 use gavel_wire::server::{Primary, ServerMessage, TermRuns};
@@ -22,7 +23,7 @@ pub(crate) struct Inquiry {
     last: LastReport,
     said_at: Nanos,
     /// The challenge of the probe connection.
-    nonce: [u8; 32],
+    challenge: Challenge,
 }
 
 /// The meaning of a node's answer to an [`Inquiry`].
@@ -50,12 +51,20 @@ impl Initiator {
         }
     }
 
-    /// Writes the Establish for a probe connection into `out`, signing the challenge `nonce` if the
+    /// Writes the Establish for a probe connection into `out`, signing its `challenge` if the
     /// client has a key. Returns the inquiry and the encoded length.
-    pub(crate) fn inquire(&self, now: Now, nonce: &[u8; 32], out: &mut [u8]) -> (Inquiry, usize) {
+    pub(crate) fn inquire(
+        &self,
+        now: Now,
+        challenge: &Challenge,
+        out: &mut [u8],
+    ) -> (Inquiry, usize) {
         let asked = self.opening_seq();
-        let bytes = encode_opening(self.terms(), &self.establishment(now, asked, nonce), out);
-        (Inquiry { asked, last: self.inflow.last(), said_at: now.utc, nonce: *nonce }, bytes)
+        let bytes = encode_opening(self.terms(), &self.establishment(now, asked, challenge), out);
+        (
+            Inquiry { asked, last: self.inflow.last(), said_at: now.utc, challenge: *challenge },
+            bytes,
+        )
     }
 
     /// Interprets a probed node's answer.
@@ -102,7 +111,7 @@ impl Initiator {
         assert!(self.is_current(inquiry), "what was asked for is what is missing");
         self.begin_connection(now);
         self.opened_at = inquiry.said_at;
-        self.nonce = inquiry.nonce;
+        self.challenge = inquiry.challenge;
         // This node was sent no Negotiate, so an Unnegotiated reject from it is not fatal.
         if let Standing::Unknown { negotiate, .. } = &mut self.standing {
             *negotiate = false;

@@ -5,6 +5,7 @@
 use super::{Close, Initiator, Now, Standing, State, ns};
 use crate::acknowledged::Rollback;
 use crate::event::{Established, Event};
+use crate::key::Challenge;
 use gavel_types::limits::GAP_MAX;
 use gavel_types::{
     AckRule, EstablishmentRejectCode, FlowType, Nanos, ReportNo, SeqNo, SessionUuid,
@@ -112,7 +113,7 @@ impl Initiator {
             uuid: self.config.session,
             timestamp: now.utc,
             client_flow: FlowType::Idempotent,
-            credentials: self.credentials(now, &self.nonce, Signed::Negotiate),
+            credentials: self.credentials(now, &self.challenge, Signed::Negotiate),
         };
         self.opened_at = now.utc;
         self.state = State::Negotiating { since: now.mono };
@@ -130,16 +131,15 @@ impl Initiator {
 
     pub(super) fn establish(&mut self, now: Now) {
         let asked = self.opening_seq();
-        let message = self.establishment(now, asked, &self.nonce);
+        let message = self.establishment(now, asked, &self.challenge);
         self.opened_at = now.utc;
         self.state = State::Establishing { since: now.mono, asked };
         let terms = self.terms();
         self.say(now, |out| encode_opening(terms, &message, out));
     }
 
-    /// Builds an Establish from the session's current state. `nonce` is the challenge that a key
-    /// signs.
-    pub(super) fn establishment(&self, now: Now, asked: SeqNo, nonce: &[u8; 32]) -> Establish {
+    /// Builds an Establish from the session's current state.
+    pub(super) fn establishment(&self, now: Now, asked: SeqNo, challenge: &Challenge) -> Establish {
         Establish {
             uuid: self.config.session,
             timestamp: now.utc,
@@ -148,7 +148,7 @@ impl Initiator {
             cod_type: self.config.cod_type,
             cod_window_ms: self.config.cod_window_ms,
             last: self.inflow.last(),
-            credentials: self.credentials(now, nonce, Signed::Establish),
+            credentials: self.credentials(now, challenge, Signed::Establish),
         }
     }
 
@@ -170,10 +170,10 @@ impl Initiator {
         Ok(())
     }
 
-    fn credentials(&self, now: Now, nonce: &[u8; 32], message: Signed) -> Credentials {
+    fn credentials(&self, now: Now, challenge: &Challenge, message: Signed) -> Credentials {
         let key = self.config.key.as_ref();
         key.map_or(Credentials::NONE, |key| {
-            key.credentials(nonce, self.config.session, now.utc, message)
+            key.credentials(challenge, self.config.session, now.utc, message)
         })
     }
 

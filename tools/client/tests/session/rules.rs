@@ -169,6 +169,8 @@ fn a_client_with_a_key_waits_for_the_challenge_and_signs_it() {
     let sent = client.sent();
     let [ClientMessage::Negotiate(message)] = sent[..] else { panic!("{sent:?}") };
     check(message.credentials, 8, message.timestamp, Signed::Negotiate);
+    client.receive(&challenge(8)).unwrap();
+    assert_eq!(client.sent(), [], "the same Challenge is signed once");
     client.receive(&negotiated()).unwrap();
     let sent = client.sent();
     let [ClientMessage::Establish(message)] = sent[..] else { panic!("{sent:?}") };

@@ -60,6 +60,8 @@ pub struct RaceArgs {
     /// A client key, if the venue requires one.
     #[arg(long, value_name = "FILE", requires = "connect")]
     key: Option<PathBuf>,
+    #[command(flatten)]
+    tls: gavel_command::tls::TlsArgs,
     /// The symbol that the orders name. They neither trade nor rest.
     #[arg(long, value_name = "ID", default_value_t = 1, requires = "connect")]
     symbol: u32,
@@ -111,7 +113,8 @@ fn at_running_venue(args: &RaceArgs, connect: &str, sender_cpu: usize) -> Result
     }
     let key = args.key.as_deref().map(session::read_key).transpose()?;
     let addrs = session::resolve(connect)?;
-    let access = Access { addrs, key, is_deployed: true, ..Access::default() };
+    let access =
+        Access { addrs, key, tls: args.tls.clone(), is_deployed: true, ..Access::default() };
     cpu::pin_current(sender_cpu)?;
     let loads = measure(args, None, || BinarySession::open(&access, args.symbol))?;
     Ok(RaceReport::new(loads, Some(UNCERTAINTY_US)))
@@ -124,7 +127,8 @@ fn at_private_venue(args: &RaceArgs, sender_cpu: usize) -> Result<RaceReport> {
         // A gateway promises no order between its sessions.
         RaceReport::new(measure(args, Some(&venue), || FixSession::open(gateway))?, None)
     } else {
-        let access = Access { addrs: vec![venue.addr()], ..Access::default() };
+        let access =
+            Access { addrs: vec![venue.addr()], tls: args.tls.clone(), ..Access::default() };
         let loads = measure(args, Some(&venue), || BinarySession::open(&access, args.symbol))?;
         RaceReport::new(loads, Some(UNCERTAINTY_US))
     };

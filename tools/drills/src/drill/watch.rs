@@ -32,6 +32,8 @@ pub struct WatchArgs {
     /// A client key, if the venue requires one.
     #[arg(long, value_name = "FILE")]
     pub key: Option<PathBuf>,
+    #[command(flatten)]
+    pub tls: gavel_command::tls::TlsArgs,
     /// The symbol to query or trade.
     #[arg(long, value_name = "ID", default_value_t = 1)]
     pub symbol: u32,
@@ -98,7 +100,8 @@ fn connect(args: &WatchArgs) -> Result<Fleet> {
     plan.book.symbols[0].symbol = symbol;
     let key = args.key.as_deref().map(session::read_key).transpose()?;
     let addrs = session::resolve(&args.connect)?;
-    let mut fleet = Fleet::new(&plan, &Access { addrs, key, ..Access::default() }, SESSIONS, 1)?;
+    let access = Access { addrs, key, tls: args.tls.clone(), ..Access::default() };
+    let mut fleet = Fleet::new(&plan, &access, SESSIONS, 1)?;
     fleet.may_roll_back = true;
     fleet.establish()?;
     ensure!(fleet.has_book(symbol)?, "the venue has no symbol {symbol}: name one with --symbol");

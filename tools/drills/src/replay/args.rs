@@ -23,6 +23,8 @@ pub struct ReplayArgs {
     /// Key file with the role trade (from gaveld --make-key); needed if the node has sessions.keys.
     #[arg(long, value_name = "FILE", requires = "connect")]
     pub key: Option<PathBuf>,
+    #[command(flatten)]
+    pub tls: gavel_command::tls::TlsArgs,
     /// Maximum number of messages in flight.
     #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=1 << 20))]
     pub pipeline: u32,

@@ -2,6 +2,7 @@
 
 use anyhow::{Context, Result};
 use gavel_client::{Client, ClientConfig, Follow, Key};
+use gavel_command::tls::TlsArgs;
 use gavel_types::{Account, SessionUuid};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -14,6 +15,7 @@ const COD_ALWAYS: u8 = 3;
 pub struct Access {
     pub addrs: Vec<SocketAddr>,
     pub key: Option<Key>,
+    pub tls: TlsArgs,
     /// True for a venue that was not started for this run. Its OrderIDs and ExecIDs cannot be
     /// predicted, its nodes may name addresses beyond `addrs`, and it outlives the sessions, so
     /// they ask for cancel-on-disconnect.
@@ -53,6 +55,7 @@ impl Access {
         adjust(&mut config);
         let mut client =
             Client::connect_following(config, follow).context("cannot create a client")?;
+        self.tls.configure(&mut client);
         // Scripts and generated flows are judged by what every one of their messages does.
         client.send_cancelled_orders();
         if self.accepts_memory {

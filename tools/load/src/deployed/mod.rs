@@ -65,7 +65,9 @@ impl Deployed {
         let accounts = target.accounts.clone().unwrap_or_default();
         let key = target.key.as_deref().map(session::read_key).transpose()?;
         let addrs = session::resolve(connect)?;
-        let mut access = Access { addrs, key, accounts, is_deployed: true, ..Access::default() };
+        let tls = scenario.tls.clone();
+        let mut access =
+            Access { addrs, key, tls, accounts, is_deployed: true, ..Access::default() };
         let admin = (!target.admin.is_empty()).then(|| Admin::new(target)).transpose()?;
         let scout = Scout::connect(&mut access);
         let mut scout = scout.with_context(|| format!("no session with the venue at {connect}"))?;

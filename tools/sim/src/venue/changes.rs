@@ -495,6 +495,7 @@ fn key_entry(firm: FirmId, is_revoked: bool) -> KeyEntry {
         is_gateway: false,
         is_final: false,
         is_custodian: false,
-        reserved: [0; 3],
+        needs_tls: false,
+        reserved: [0; 2],
     }
 }

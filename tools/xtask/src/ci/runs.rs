@@ -107,8 +107,12 @@ pub(super) const ROUTINE: &[Run] = &[
     run("race-epoll", gavel!("lab drill race --transport epoll --races 4000")),
     run("race-io-uring", gavel!("lab drill race --transport io_uring --races 4000")),
     run("race-xdp", gavel!("lab drill race --transport xdp --races 4000")).needs(&[ROOT]),
-    run("race-xdp-queues", gavel!("lab drill race --transport xdp --queues 4 --races 4000"))
-        .needs(&[ROOT]),
+    run("race-tls", gavel!("lab drill race --transport epoll --tls --races 4000")),
+    run(
+        "race-xdp-queues",
+        gavel!("lab drill race --transport xdp --queues 4 --plaintext --races 4000"),
+    )
+    .needs(&[ROOT]),
     run("fix-days", "benches/fix/days.py --bin {RELEASE} --days 3").needs(&[QUICKFIX_DATA]),
     run("fix-quotes", "benches/fix/quotes.py --bin {RELEASE}").needs(&[QUICKFIX_DATA]),
 ];
@@ -139,8 +143,12 @@ pub(super) const LONG: &[Run] = &[
     run("race-epoll-long", gavel!("lab drill race --transport epoll --races 200000")),
     run("race-io-uring-long", gavel!("lab drill race --transport io_uring --races 200000")),
     run("race-xdp-long", gavel!("lab drill race --transport xdp --races 200000")).needs(&[ROOT]),
-    run("race-xdp-queues-long", gavel!("lab drill race --transport xdp --queues 4 --races 200000"))
-        .needs(&[ROOT]),
+    run(
+        "race-xdp-queues-long",
+        gavel!("lab drill race --transport xdp --queues 4 --plaintext --races 200000"),
+    )
+    .needs(&[ROOT]),
+    run("race-tls-long", gavel!("lab drill race --transport io_uring --tls --races 200000")),
     run("race-fix", gavel!("lab drill race --fix --races 20000")),
     run("demo-cluster", "cargo xtask demo cluster"),
     run("storm", gavel!("lab drill crash --kills 20 --over-snapshots")),

@@ -38,7 +38,7 @@ impl Layer {
 const PIPELINE: &str =
     "types contract link wire raft simd delta book directory journal replication session";
 const NODE: &str = "types contract link wire raft simd book directory journal replication \
-     session pipeline text config io api admin venue fix tuning";
+     session pipeline text config io tls api admin venue fix tuning";
 /// `gavel` is also the node, the gateway and the laboratory. See [`ENTRY_POINTS`].
 const CLI: &str = "types contract book journal session pipeline text config io api venue fix \
      node directory-server tuning client directory-client fix-gateway \
@@ -74,6 +74,7 @@ const ROOMS: &[Room] = &[
     room("engine/text", Layer::Rim, ""),
     room("engine/config", Layer::Rim, "types contract text"),
     room("engine/io", Layer::Rim, "types contract text"),
+    room("engine/tls", Layer::Rim, "types contract link"),
     room("engine/api", Layer::Rim, "text"),
     room("engine/admin", Layer::Rim, "text api"),
     room("engine/venue", Layer::Rim, "types contract book session text config api"),

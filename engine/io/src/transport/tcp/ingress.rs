@@ -7,13 +7,13 @@ use super::receive_timestamps::{self, ArrivalClock, Read, Stream, TcpInfo, recei
 use crate::clock::monotonic;
 use crate::socket_poller::SocketPoller;
 use crate::xdp::Device;
-use gavel_contract::{AT_ONCE, Ingress, IngressEvent, NEVER, Now, Received};
+use gavel_contract::{AT_ONCE, Ingress, IngressEvent, NEVER, Now, Origin, Protocol, Received};
 use gavel_types::{ConnId, Nanos};
 use mio::unix::SourceFd;
 use mio::{Interest, Token};
 use std::collections::VecDeque;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
 /// Most connections accepted or refused in a round: a storm of them must not hold up the rest.
@@ -60,6 +60,7 @@ struct Client {
     over: bool,
     /// The client is on another host.
     is_remote: bool,
+    address: IpAddr,
 }
 
 /// A released connection whose socket is not closed yet.
@@ -232,6 +233,10 @@ impl TcpIngress {
     fn admit(&mut self, socket: mio::net::TcpStream, from: SocketAddr) -> Option<ConnId> {
         // This fails only if the connection is gone already, which the next read detects.
         let _ = socket.set_nodelay(true);
+        let address = from.ip().to_canonical();
+        // The kernel drops a packet from outside that claims an address of this host.
+        let is_own = || socket.local_addr().is_ok_and(|own| own.ip() == from.ip());
+        let is_remote = !address.is_loopback() && !is_own();
         let socket = OwnedFd::from(socket);
         let conn = self.slots.open(socket.as_raw_fd());
         let fd = socket.as_raw_fd();
@@ -248,8 +253,8 @@ impl TcpIngress {
             self.let_die(Lingering { holds: Some(conn), socket, until: self.now });
             return None;
         }
-        let is_remote = from.ip() != self.address.ip() && !from.ip().is_loopback();
-        let client = Client { conn, socket, stream: Stream::default(), over: false, is_remote };
+        let stream = Stream::default();
+        let client = Client { conn, socket, stream, over: false, is_remote, address };
         self.clients[slot_of(conn)] = Some(client);
         self.set_remote_clients(self.remote_clients + u64::from(is_remote));
         self.counters.accepted += 1;
@@ -411,6 +416,17 @@ impl Ingress for TcpIngress {
             return Received::Empty;
         }
         self.read(conn, into)
+    }
+
+    fn origin(&self, conn: ConnId) -> Origin {
+        let protocol = Protocol::Plain;
+        if let Some(client) = self.clients[slot_of(conn)].as_ref().filter(|it| it.conn == conn) {
+            return Origin { address: client.address, is_local: !client.is_remote, protocol };
+        }
+        // The stack forgets the address of a client that has reset its connection.
+        let address = self.stack.as_ref().and_then(|stack| stack.lock().address_of(conn));
+        let address = address.unwrap_or(Ipv4Addr::UNSPECIFIED).into();
+        Origin { address, is_local: false, protocol }
     }
 
     fn release(&mut self, conn: ConnId) {

@@ -4,7 +4,7 @@
 //! (sends, finishes) out.
 //! Invariants: no call blocks; only the reading half closes a descriptor.
 //! Limits: `connections_max` at one time; one more is accepted and closed at once, and counted.
-//! Not here: encryption, proxies, UDP.
+//! Not here: encryption (gavel-tls), proxies, UDP.
 //! Source: tcp(7), accept4(2), epoll(7), send(2).
 
 mod egress;

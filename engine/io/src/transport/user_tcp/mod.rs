@@ -30,7 +30,7 @@ use smoltcp::wire::{HardwareAddress, IpCidr};
 use smoltcp_device::{Acknowledgement, Wire};
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::{Arc, Mutex, MutexGuard};
 use timers::Timers;
 
@@ -204,6 +204,10 @@ impl Stack {
             }
             Err(_) => Received::Closed,
         })
+    }
+
+    pub(super) fn address_of(&self, conn: ConnId) -> Option<Ipv4Addr> {
+        Some(*self.tcp.table.entries[self.tcp.table.named(conn)?].client?.ip())
     }
 
     pub(super) fn send(

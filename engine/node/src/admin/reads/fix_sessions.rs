@@ -105,7 +105,14 @@ impl Service {
             });
             sessions.collect()
         });
-        Ok(FixTable { revision, requires_keys: venue.requires_keys(), sessions })
+        let fingerprint = self.reference_handle.start.identity.fingerprint();
+        Ok(FixTable {
+            revision,
+            requires_keys: venue.requires_keys(),
+            has_tls: venue.rules.has(gavel_types::Feature::Tls),
+            fingerprint: fingerprint.map(|it| it.to_string()),
+            sessions,
+        })
     }
 
     pub(in crate::admin) fn read_fix_feed(&self) -> Result<FixFeed, Problem> {

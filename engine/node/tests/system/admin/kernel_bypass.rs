@@ -82,6 +82,8 @@ fn start(command: Command) -> (NodeDir, Node) {
 fn start_with(mut command: Command, socket: &Path) -> (NodeDir, Node) {
     let place = NodeDir::new(&Config::default());
     configure(&place, &format!("[xdp]\norders = \"eth0\"\nloader = {socket:?}"));
+    let text = std::fs::read_to_string(place.config()).unwrap();
+    place.configure(&text.replace("[orders]\n", "[orders]\nopen = true\n"));
     let usual = place.command();
     command.args(usual.get_args().map(|it| if it == "127.0.0.1:0" { ORDERS.as_ref() } else { it }));
     let node = place.start_by(command);

@@ -314,7 +314,7 @@ impl Node {
         // readers, and about refused logons.
         let is_of_disk = |line: &str| line.contains("NOT DURABLE") || line.contains("MiB left");
         let is_of_client = |line: &str| {
-            ["read too slowly", "is refused: key", "logons refused"]
+            ["read too slowly", "is refused: ", "without a session: its oldest is closed"]
                 .iter()
                 .any(|it| line.contains(it))
         };

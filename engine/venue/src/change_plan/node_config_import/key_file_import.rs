@@ -177,6 +177,7 @@ impl Planner<'_> {
         last: &Seed,
         new: &mut Seed,
         (keys, is_fresh): (&[SessionKey], bool),
+        new_keys_need_tls: bool,
     ) -> Vec<String> {
         let had = last.keys.clone().unwrap_or_default();
         let is_from_file = |key: &ClientKey| last.has_public_key_of(key);
@@ -241,6 +242,9 @@ impl Planner<'_> {
             if let Some((valid, had)) = valid.zip(had.get(&id)) {
                 keep_unedited(&mut key, valid, (had, &has[&id]));
             }
+            let same =
+                self.after.keys.get(&id).filter(|it| it.key.public_key == key.key.public_key);
+            key.needs_tls = same.map_or(new_keys_need_tls, |it| it.needs_tls);
             self.put_key_from(key, true);
             returned.insert(id);
         }

@@ -105,7 +105,8 @@ fn find(session: &Initiator, inquiry: &Inquiry, said: &[u8]) -> Finding {
 fn a_probe_answer_counts_only_with_a_newer_term_and_a_matching_timestamp() {
     let session = served();
     let later = Now { utc: Nanos(70), ..NOW };
-    let (inquiry, length) = session.inquire(later, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
+    let (inquiry, length) =
+        session.inquire(later, &Challenge::default(), &mut [0; MAX_CLIENT_FRAME_BYTES]);
     assert!(length > 0);
     assert_eq!(find(&session, &inquiry, &ack(3, later.utc)), Finding::Leads);
     assert_eq!(find(&session, &inquiry, &ack(2, later.utc)), Finding::Nothing, "the same leader");
@@ -116,11 +117,13 @@ fn a_probe_answer_counts_only_with_a_newer_term_and_a_matching_timestamp() {
 #[test]
 fn a_probe_answer_is_ignored_once_the_silent_node_has_sent_a_report() {
     let mut session = served();
-    let (inquiry, _) = session.inquire(NOW, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
+    let (inquiry, _) =
+        session.inquire(NOW, &Challenge::default(), &mut [0; MAX_CLIENT_FRAME_BYTES]);
     hear(&mut session, &accepted());
     assert!(session.awaits_answer(), "the second order");
     assert_eq!(find(&session, &inquiry, &ack(3, NOW.utc)), Finding::Nothing);
-    let (inquiry, _) = session.inquire(NOW, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
+    let (inquiry, _) =
+        session.inquire(NOW, &Challenge::default(), &mut [0; MAX_CLIENT_FRAME_BYTES]);
     assert_eq!(find(&session, &inquiry, &ack(3, NOW.utc)), Finding::Leads);
 }
 
@@ -132,7 +135,8 @@ fn a_client_that_reconnects_to_a_stopped_standby_goes_back_to_its_leader() {
     session.on_disconnected(crate::DisconnectReason::PeerClosed);
     session.on_connected(NOW);
     assert!(session.awaits_answer());
-    let (inquiry, _) = session.inquire(NOW, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
+    let (inquiry, _) =
+        session.inquire(NOW, &Challenge::default(), &mut [0; MAX_CLIENT_FRAME_BYTES]);
     assert_eq!(find(&session, &inquiry, &ack(2, NOW.utc)), Finding::Leads);
     assert_eq!(find(&session, &inquiry, &ack(1, NOW.utc)), Finding::Nothing, "a deposed leader");
 }
@@ -152,7 +156,8 @@ fn a_new_session_leaves_a_stopped_node_and_negotiates_with_the_leader() {
     let mut session = Initiator::new(&ClientConfig::new("127.0.0.1:1".parse().unwrap(), UUID));
     session.on_connected(NOW);
     assert!(session.awaits_answer());
-    let (inquiry, _) = session.inquire(NOW, &[0; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
+    let (inquiry, _) =
+        session.inquire(NOW, &Challenge::default(), &mut [0; MAX_CLIENT_FRAME_BYTES]);
     let body = gavel_types::EstablishmentRefused {
         uuid: UUID,
         conn: ConnId(1),
@@ -179,7 +184,11 @@ fn a_negotiate_on_an_adopted_connection_signs_that_connections_challenge() {
     let [mut direct, mut adopting] = [(); 2].map(|()| Initiator::new(&config));
     direct.on_connected(NOW);
     hear(&mut direct, &bytes(|out| server::challenge(&[9; 32], out)));
-    let (inquiry, _) = adopting.inquire(NOW, &[9; 32], &mut [0; MAX_CLIENT_FRAME_BYTES]);
+    let (inquiry, _) = adopting.inquire(
+        NOW,
+        &Challenge { nonce: [9; 32], venue: None },
+        &mut [0; MAX_CLIENT_FRAME_BYTES],
+    );
     adopting.go_over(NOW, &inquiry);
     adopting.negotiate(NOW);
     assert_eq!(adopting.transmit(), direct.transmit());

@@ -196,7 +196,12 @@ impl Entry {
         let reference = known(settings.phase.reference);
         let may_cross = phase.is_collecting() || phase == TradingPhase::Halt;
         let auction = may_cross
-            .then(|| book.indicative(symbol, venue.imbalances == Imbalances::Full))
+            .then(|| {
+                book.indicative(
+                    symbol,
+                    venue.imbalances.under(machine.regime().rules) == Imbalances::Full,
+                )
+            })
             .flatten();
         Some(MarketLine {
             id: symbol.0,
