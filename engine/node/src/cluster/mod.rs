@@ -3,6 +3,7 @@
 //! Not here: what a cluster does (gavel-replication); a member's files (disk).
 
 pub(crate) mod fail_stop;
+mod identity_exchange;
 pub(crate) mod leader_change_events;
 pub(crate) mod log_repair;
 pub(crate) mod membership_request_checks;

@@ -68,7 +68,10 @@ const SLEEPERS: &[(&str, &str)] = &[
         "a bound on speed, and polls of the shadow's state",
     ),
     ("engine/node/src/venue/archive_stop.rs", "the period at which the archives are compared"),
-    ("engine/node/src/venue_identity.rs", "the pause between two requests to the other members"),
+    (
+        "engine/node/src/cluster/identity_exchange.rs",
+        "the pause between two requests to the other members",
+    ),
     ("engine/node/src/venue/history_from_archive.rs", "polls how far the archive reaches"),
     ("engine/node/src/poison/", "the periods at which the executor is watched"),
     (
