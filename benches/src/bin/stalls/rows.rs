@@ -45,6 +45,7 @@ pub(crate) const ROWS: &[Row] = &[
         floods::retransmissions,
     ),
     row("logons", "sessions log on and go, 32 at a time", floods::logons),
+    row("handshakes", "the same in TLS", floods::handshakes),
     row("memos", "a flood of memos", floods::memos),
     row("mass-quotes", "a flood of mass quotes with 100 entries", quotes::mass_quotes),
     row("trip", "one fill trips a protection, which cancels 20,000 quotes", quotes::trip),

@@ -1,10 +1,11 @@
 //! Benchmark rows for *floods*: a client repeats one kind of request as fast as the node takes it.
 
-use crate::desk::{Desk, Heard, Line, frame, frames};
+use crate::desk::{Desk, Heard, Line, PATIENCE, frame, frames};
 use crate::venue::{EMPTY, LARGE, Market, Used, Venue, enter};
-use anyhow::{Result, anyhow};
-use gavel_client::Application;
+use anyhow::{Result, anyhow, ensure};
+use gavel_client::{Application, Client, ClientConfig, Encryption};
 use gavel_command::pause::pause;
+use gavel_command::session::new_uuid;
 use gavel_lab::requests::{cancel, query};
 use gavel_types::limits::{MD_DEPTH_MAX, MEMO_BYTES};
 use gavel_types::{
@@ -146,4 +147,17 @@ pub(super) fn logons(venue: &mut Venue) -> Result<f64> {
     let (market, quiet) = venue.with_book(Used::None)?;
     let node = market.node;
     quiet.during(|| together(CLIENTS, |_| Line::open(node, false).map(drop)))
+}
+
+pub(super) fn handshakes(venue: &mut Venue) -> Result<f64> {
+    const CLIENTS: usize = 32;
+    let (market, quiet) = venue.with_book(Used::None)?;
+    let node = market.node;
+    let log_on = |_| {
+        let mut client = Client::connect(ClientConfig::new(node, new_uuid()))?;
+        client.set_encryption(Encryption::Always);
+        ensure!(client.poll_until(PATIENCE, &mut |_| {}, Client::is_established)?, "no session");
+        Ok(())
+    };
+    quiet.during(|| together(CLIENTS, log_on))
 }
