@@ -29,7 +29,9 @@ pub(super) fn check(found: &mut HealthIssues, status: &Status) {
     }
     if venue.stopped {
         let summary = "Order entry is stopped; cancels still work.";
-        found.add(Warning, "orders_stopped", summary, "To resume, run `gavel venue start-orders`.");
+        let action = "To resume, run `gavel venue start-orders`. If no member can archive, \
+                      mend that instead.";
+        found.add(Warning, "orders_stopped", summary, action);
     }
     if venue.sessions_stopped > 0 {
         let summary = format!("Sessions with order entry stopped: {}.", venue.sessions_stopped);

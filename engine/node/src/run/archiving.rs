@@ -95,8 +95,7 @@ impl Archiving {
             folder: OwnFolder::new(&settings.dir, &all.data_dir, author.disk),
         };
         let (archiver, handles) = Archiver::new(node, (&all.plan, plan), author, ports);
-        let ArchiveHandles { status: news, drain, mut hold } = handles;
-        hold.keeps_all.set(true);
+        let ArchiveHandles { status: news, drain, hold } = handles;
         Ok(Some(Self {
             archiver: Some(archiver),
             hold: Some(hold),

@@ -33,7 +33,7 @@ pub(crate) use record_source::Fed;
 use alloc::string::String;
 use alloc::vec::Vec;
 use gavel_contract::StoreFault;
-use gavel_link::{Flag, FlagWriter};
+use gavel_link::{CounterWriter, Flag, FlagWriter};
 use gavel_types::NodeId;
 
 /// A file is closed after the block that brings it to this many records, which are 32 MiB before
@@ -47,7 +47,7 @@ pub struct ArchivePlan {
     pub delay_ns: u64,
     /// The pause after a failure.
     pub retry_ns: u64,
-    /// The most bytes of log that the node keeps only because they are not archived yet.
+    /// The bytes of log that the node keeps for this archive even if another member's has them.
     pub hold_bytes: u64,
     /// A snapshot is archived after this many records, or this much of the log's time.
     pub snapshot_records: u64,
@@ -180,8 +180,8 @@ pub struct ArchiveHandles {
 /// The links with which the process decides what happens at [`ArchivePlan::hold_bytes`].
 #[derive(Debug)]
 pub struct HoldHandles {
-    /// While this is set, no log is reused before it is archived.
-    pub keeps_all: FlagWriter,
-    /// Set while more than `hold_bytes` of log wait only for the archive.
+    /// Other members have archived the records that this archive lacks, up to this index.
+    pub elsewhere: CounterWriter,
+    /// Set while more than `hold_bytes` of log wait only for some archive to have them.
     pub is_exceeded: Flag,
 }

@@ -400,7 +400,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             Some(Damage::Log) => {
                 self.kept.retain(|_| false);
                 self.has_origin = false;
-                context.links.floor.raise(kept.point.end.segment);
+                context.links.floor.raise(kept.point.end.segment, kept.index);
             }
             Some(Damage::Snapshot(bad)) => self.kept.retain(|it| it != bad && it != kept.index),
             None => {}
@@ -442,7 +442,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             if planted!(context, FloorOfNewest) { self.kept.floor_of_newest() } else { floor };
         if let Some(segment) = floor {
             self.has_origin = false;
-            context.links.floor.raise(segment);
+            context.links.floor.raise(segment, self.kept.newest());
         }
         let newest = self.kept.newest();
         if newest > context.links.snapshot.at().index {
@@ -479,7 +479,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             self.machine.plant(gavel_session::Mutation::SequencesForgotten);
         }
         if planted!(context, FloorBeforeDurable) {
-            context.links.floor.raise(kept.point.end.segment);
+            context.links.floor.raise(kept.point.end.segment, kept.index);
         }
     }
 }

@@ -52,11 +52,10 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
         let (blocks_in, blocks) = ring(slots / 4);
         let (needed_in, needed) = counter();
         let (asks, asked) = counter();
-        let (keeps_all_in, keeps_all) = flag();
+        let (elsewhere_in, elsewhere) = counter();
         let (is_exceeded_in, is_exceeded) = flag();
         let links = &mut self.context.links;
-        links.floor.hold =
-            Some(Hold { needed, segments_max, keeps_all, is_exceeded: is_exceeded_in });
+        links.floor.hold = Some(Hold::new(needed, segments_max, elsewhere, is_exceeded_in));
         links.archive = Some(ToArchive { records: records_in, blocks: blocks_in, asked });
         let durable = self.durable.clone();
         let commit = self.commit.clone();
@@ -64,7 +63,7 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
             fed: Fed { records, blocks, durable, commit, applied, marks },
             needed: needed_in,
             asks,
-            hold: HoldHandles { keeps_all: keeps_all_in, is_exceeded },
+            hold: HoldHandles { elsewhere: elsewhere_in, is_exceeded },
             confirmed: self.context.auditor.as_ref().map(|it| it.confirmed.clone()),
         }
     }

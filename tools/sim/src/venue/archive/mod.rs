@@ -118,7 +118,9 @@ impl Member {
         let disk = archive.disk << 8 | u64::from(id.0);
         let author = Author { disk, cluster: 1, node: *id, folder: 1 };
         let plans = (&setting.plan, setting.archives.plan);
-        let (mut archiver, handles) = Archiver::new(node, plans, author, ports);
+        let (mut archiver, mut handles) = Archiver::new(node, plans, author, ports);
+        // The log is reused past the bound, so that archives get gaps.
+        handles.hold.elsewhere.raise(u64::MAX);
         if let Some(Planted::Archiver(mutation)) = setting.planted {
             archiver.plant(mutation);
         }
