@@ -206,7 +206,8 @@ pub(crate) static ROUTES: &[Route] = &[
     read::<Keys>("GET /admin/keys", "The clients' keys", venue_routes::keys).stale().slow(),
     read::<Feed>("GET /admin/feed", "The market data feed", |api, _| {
         ok(&api.node.health().feed.unwrap_or_default())
-    }),
+    })
+    .public(),
     change("POST /admin/feed/session", "End the feed's session, and begin the next", |call| {
         bare(call, Change::FeedSession)
     }),

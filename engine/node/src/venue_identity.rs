@@ -11,12 +11,27 @@ use gavel_config::Settings;
 use gavel_io::atomic_file::{Care, replace};
 use gavel_tls::Identity;
 use gavel_types::{NodeId, VenueFingerprint};
-use std::io::ErrorKind;
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{MetadataExt, chown};
 use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// The file's name in the data directory.
 pub const FILE: &str = "identity.pem";
+
+/// Copies the file from the first of `sources` that has it. False if none has.
+///
+/// # Errors
+/// If it cannot be read or written.
+pub fn carry_over(sources: &[&Path], data: &Path) -> io::Result<bool> {
+    let Some(file) = sources.iter().map(|dir| dir.join(FILE)).find(|it| it.is_file()) else {
+        return Ok(false);
+    };
+    let copy = data.join(FILE);
+    replace(&copy, &fs::read(file)?, Care::DurablePrivate)?;
+    chown(copy, Some(data.metadata()?.uid()), None).map(|()| true)
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct VenueIdentity {

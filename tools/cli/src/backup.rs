@@ -10,9 +10,9 @@ use anyhow::{Context, Result};
 use gavel_node::backup::{self, Counts, LostControls, Manifest, Rebuilt, Request, Restored};
 use gavel_node::closed_venue_marker::OPEN_WARNING;
 use gavel_node::offline::Moment;
-use gavel_node::venue_identity::FILE as IDENTITY;
+use gavel_node::venue_identity::{self, FILE as IDENTITY};
 use gavel_text::printable;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -39,8 +39,9 @@ pub(crate) struct BackupArgs {
 /// Options of `gavel data restore`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(
-    after_help = "For a whole cluster: stop every node, empty every data directory, restore \
-    on ONE node, start all. Exit status 1 if the backup is damaged."
+    after_help = "For a whole cluster: stop every node, move every data directory aside, restore \
+    on ONE node, start all. Keep the old directories: they may hold the archive and the venue's \
+    identity. Exit status 1 if the backup is damaged."
 )]
 pub(crate) struct RestoreArgs {
     /// A backup, an archive, or the data directory of a stopped node. It is not changed.
@@ -99,6 +100,19 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
     Ok(Outcome::success_if(is_accepted))
 }
 
+/// Gives a restored venue the identity of a data directory among its sources.
+fn carry_identity(args: &RestoreArgs, data: &Path) -> Result<()> {
+    let sources = Vec::from_iter(args.log.iter().chain([&args.source]).map(PathBuf::as_path));
+    let advice = format!(
+        "Copy the venue's {IDENTITY} into {}, or firms will meet a new TLS fingerprint.",
+        data.display()
+    );
+    if !venue_identity::carry_over(&sources, data).with_context(|| advice.clone())? && !args.json {
+        println!("{advice}");
+    }
+    Ok(())
+}
+
 /// Runs `gavel data restore`.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     let began = Instant::now();
@@ -120,17 +134,16 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
             report_rebuilt(&done, began, args.json, &rebuilt)?;
             if args.as_venue && !args.json {
                 println!(
-                    "If a node's archive does not end with record {}, move it away and keep it.",
+                    "If a node's archive does not end with record {}, move it away and keep it. \
+                     If it does and is the folder `archive` of an old data directory, move it into \
+                     the new one.",
                     rebuilt.index
                 );
             }
         }
     }
-    if args.as_venue && !args.json {
-        println!(
-            "Copy the venue's {IDENTITY} into {}, or firms will meet a new TLS fingerprint.",
-            data.display()
-        );
+    if args.as_venue {
+        carry_identity(args, data)?;
     }
     if args.as_venue && !args.closed {
         eprintln!("gavel: WARNING: {OPEN_WARNING}");

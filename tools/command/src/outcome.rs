@@ -49,7 +49,8 @@ fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
         DisconnectReason::NegotiationRejected(NegotiationRejectCode::Credentials)
         | DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::Credentials) => Some(
             "the node requires an authorised key: give --key one that `gavel venue key show` lists \
-             (the node's event `logon_refused` has the cause)",
+             (in plain text it must be allowed that; \
+             the node's event `logon_refused` has the cause)",
         ),
         DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::KeepaliveInterval) => {
             Some(

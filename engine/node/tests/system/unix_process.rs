@@ -111,6 +111,7 @@ fn at_home(place: &NodeDir, config: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_gaveld"));
     command.current_dir(place.path().join("cwd")).env("HOME", place.path().join("home"));
     command.args([
+        "--quiet",
         "--admin=127.0.0.2:0",
         "--listen",
         "127.0.0.1:0",

@@ -8,6 +8,7 @@ use super::Planner;
 use crate::reference_data_copy::ClientKey;
 use gavel_api::model::FixSession;
 use gavel_types::{KeyRole, ProtectionLimits, RiskLimits, ScopedLimits};
+use std::collections::BTreeMap;
 
 impl Planner<'_> {
     /// Notes what the change loosens of keys, FIX sessions, firms and freezes.
@@ -32,7 +33,11 @@ impl Planner<'_> {
                 Some(false) => {}
             }
         }
+        let owned = before.firms.iter().map(|(id, it)| it.accounts.iter().map(move |it| (it, id)));
+        let owners: BTreeMap<_, _> = owned.flatten().collect();
         for (id, new) in after.firms.iter().filter(|(_, it)| !it.has_left) {
+            let moved = new.accounts.iter().filter(|it| owners.get(it).is_some_and(|it| it != &id));
+            loosened.extend(moved.map(|account| format!("the owner of account {account}")));
             let Some(old) = before.firms.get(id) else { continue };
             if old.has_left {
                 loosened.push(format!("the removal of firm {}", new.name));

@@ -53,3 +53,16 @@ fn only_a_wider_right_another_credential_or_a_looser_limit_counts_as_loosened() 
     }
     assert!(venue.apply("[venue]\nloosen = true").unwrap_err().contains("Use --loosen"));
 }
+
+#[test]
+fn an_account_that_goes_to_another_firm_counts_as_loosened() {
+    let mut venue = Venue::founded("", "");
+    let firms = |a, b| {
+        format!("[[firm]]\nname = 'a'\naccounts = {a}\n[[firm]]\nname = 'b'\naccounts = {b}\n")
+    };
+    venue.apply(&firms("[1, 2]", "[3]")).unwrap();
+    let text = firms("[1, 4]", "[3, 2]").replace("'a'", "'a'\ncancel_orders = true");
+    let file = VenueChange::Apply(toml::from_str(&text).unwrap());
+    let planned = plan(&venue.in_force(), &file, venue.context()).unwrap();
+    assert_eq!(planned.loosened, ["the owner of account 2"]);
+}

@@ -276,7 +276,7 @@ fn a_cluster_refuses_orders_only_when_no_member_can_archive() {
         !venue.path(&data(primary)).join("wal-0000000000000001.seg").exists()
     });
     assert!(has_issue(&venue, &data(primary), "archive_failing"));
-    assert!(takes_orders(primary));
+    wait("the others have archived the rest", || takes_orders(primary));
 
     let standbys = Vec::from_iter(addrs.iter().copied().filter(|addr| *addr != primary));
     standbys.iter().copied().for_each(fail);
@@ -304,6 +304,9 @@ fn a_default_archive_is_found_by_its_data_directory_and_a_restore_names_the_iden
     assert!(String::from_utf8(said).unwrap().contains("name the archive: data/archive"));
     assert!(text(&venue, "data backup data backup").contains("data/identity.pem"));
     assert!(text(&venue, "data restore data/archive new --as-venue").contains("identity.pem"));
+    assert!(!text(&venue, "data restore data next --as-venue").contains("identity.pem"));
+    let identity = |data| fs::read(venue.path(data).join("identity.pem")).unwrap();
+    assert_eq!(identity("next"), identity("data"));
 }
 
 #[test]

@@ -66,8 +66,8 @@ fn a_forwarded_request_gets_only_the_public_routes_and_no_data_of_firms() {
         }
     }
     served.sort();
-    let public = "/ /admin/market /admin/status /healthz /livez /metrics /metrics/compat /primary \
-                  /readyz /version";
+    let public = "/ /admin/feed /admin/market /admin/status /healthz /livez /metrics \
+                  /metrics/compat /primary /readyz /version";
     assert_eq!(served.join(" "), public);
     for header in ["forwarded", "via", "x-forwarded-host"] {
         assert_eq!(api.send("GET /admin/firms", &[(header, "a")], "").0, 403, "{header}");
