@@ -469,6 +469,7 @@ mod tests {
 
     /// The verbs that change a venue and that no situation uses, each with the reason.
     const UNUSED: &[(&str, &str)] = &[
+        ("venue key change", "its right to plain text counts only beyond loopback"),
         ("data archive prune", "the judge compares the whole archive's trades"),
         ("data void", "it needs a bug in the build; the tests of poison records plant some"),
         ("venue open", "it follows every rollback"),
