@@ -67,7 +67,9 @@ impl ServerCertVerifier for ProofOfKey {
 
 static CONFIG: LazyLock<Arc<ClientConfig>> = LazyLock::new(|| {
     #[allow(deprecated, reason = "ring has no post-quantum key exchange, and nor has the venue")]
-    let provider = rustls::crypto::ring::default_provider();
+    let mut provider = rustls::crypto::ring::default_provider();
+    // The default's first group is P-384, which takes milliseconds on each side.
+    provider.kx_groups.retain(|group| group.name() == rustls::NamedGroup::X25519);
     let verifier = ProofOfKey(provider.signature_verification_algorithms);
     let mut config = ClientConfig::builder_with_provider(provider.into())
         .with_protocol_versions(&[&rustls::version::TLS13])
@@ -293,5 +295,14 @@ impl Tls {
             }
         }
         Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_the_quickest_key_exchange_is_offered() {
+        let groups = super::CONFIG.crypto_provider().kx_groups.iter().map(|group| group.name());
+        assert_eq!(Vec::from_iter(groups), [rustls::NamedGroup::X25519]);
     }
 }
