@@ -3,6 +3,7 @@
 import asyncio
 import os
 import pickle
+import re
 import shutil
 import signal
 import subprocess
@@ -117,6 +118,19 @@ def test_a_venue_that_cannot_be_remembered_gets_no_order(venue: Venue) -> None:
         assert booked(client) == 0
 
 
+def test_a_key_from_a_pipe_needs_the_venues_fingerprint(venue: Venue) -> None:
+    reader, writer = os.pipe()
+    os.write(writer, venue.key_file.read_bytes())
+    os.close(writer)
+    with open(reader):
+        key = gavel.Key.read(f"/dev/fd/{reader}")
+        with pytest.raises(gavel.SessionError, match=f"from a pipe.*{venue.fingerprint}"):
+            gavel.Client(venue.address, venue.options(key=key)).request(bid())
+    options = venue.options(key=key, fingerprints=venue.fingerprint)
+    with gavel.Client(venue.address, options) as client:
+        assert booked(client) == 0
+
+
 def test_of_two_clients_that_meet_different_venues_the_first_decides(tmp_path: Path) -> None:
     (tmp_path / "key").write_text(OTHER)
     first, rival = (Trust((), gavel.Key.read(tmp_path / "key")) for _ in range(2))
@@ -140,7 +154,9 @@ def test_another_fingerprint_is_named_and_gets_nothing_but_a_client_hello(
 
     with relay(venue.address) as path:
         path.to_node = note
-        with pytest.raises(gavel.SessionError, match=f"{venue.fingerprint}, which is not the v"):
+        place = venue.venue_file if source == "file" else "the option fingerprints"
+        facts = f"{venue.fingerprint}, which is not the venue's: {place} has {OTHER}"
+        with pytest.raises(gavel.SessionError, match=re.escape(facts)):
             gavel.Client(path.address, options).connect()
     assert kinds == {0x16}
 
@@ -268,6 +284,11 @@ def test_every_address_but_loopback_gets_tls_unasked() -> None:
     for peer in ("192.0.2.1", "2001:db8::1", "fe80::1%eth0", "venue"):
         assert first_bytes(peer, key=key)[2].startswith(b"\x16\x03")
         assert first_bytes(peer, key=key, encryption=PLAINTEXT)[2] == b"\0"
+
+
+def test_only_x25519_is_offered_whatever_the_host_prefers() -> None:
+    # The extension supported_groups, its two lengths, and the group.
+    assert bytes.fromhex("000a 0004 0002 001d") in first_bytes("192.0.2.1")[2]
 
 
 def test_a_repeated_challenge_is_ignored() -> None:

@@ -45,8 +45,7 @@ class Key:
             seeds.append(bytes.fromhex(line))
         if len(seeds) != 1:
             raise ValueError(f"{path}: the file holds {len(seeds)} keys. Keep one key in a file")
-        # A pipe has no place beside it.
-        return cls(seeds[0], file if file.is_file() else None)
+        return cls(seeds[0], file)
 
     def sign(
         self, nonce: bytes, session: uuid.UUID, timestamp: int, template: int, venue: bytes = b""

@@ -45,15 +45,19 @@ class Trust:
     """The venues that a client logs on to: those given, or else those in the file KEY.venue."""
 
     def __init__(self, fingerprints: Iterable[str], key: Key | None) -> None:
-        self.file = Path(f"{key.path}.venue") if key and key.path else None
         # None while any venue is trusted.
         self._venues = [parse_fingerprint(text) for text in fingerprints] or None
-        if self._venues is None and self.file:
+        self.file = Path(f"{key.path}.venue") if key and key.path and not self._venues else None
+        if self.file:
             with contextlib.suppress(FileNotFoundError):
                 self._venues = _read(self.file)
 
     def accepts(self, venue: bytes) -> bool:
         return self._venues is None or venue in self._venues
+
+    def __str__(self) -> str:
+        names = " and ".join(venue.hex() for venue in self._venues or ()) or "none"
+        return f"{self.file or 'the option fingerprints'} has {names}"
 
     def remember(self, venue: bytes) -> None:
         """Notes a venue that has established the session. If it is the first, no other is trusted.
@@ -76,6 +80,10 @@ def _read(file: Path) -> list[bytes]:
 
 def _store(file: Path, venue: bytes) -> list[bytes]:
     """Makes the file, whole or not at all, unless it exists. Returns what it then names."""
+    # The name of a pipe does not lead to the same key at the next start.
+    key = file.with_suffix("")
+    if key.exists() and not key.is_file():
+        raise OSError("the key is read from a pipe")
     half = Path(f"{file}.{uuid.uuid4().hex[:8]}.tmp")
     try:
         with half.open("x", encoding="ascii") as out:

@@ -4,6 +4,7 @@ No byte of the session passes before the venue's fingerprint is checked. A metho
 to end the connection.
 """
 
+import contextlib
 import functools
 import hashlib
 import ssl
@@ -27,6 +28,10 @@ def _context() -> ssl.SSLContext:
     context.minimum_version = ssl.TLSVersion.TLSv1_3
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
+    # A node takes only this group. If the host's settings put another first, the handshake would
+    # take a further round trip. Builds with OpenSSL before 3.0 refuse the name.
+    with contextlib.suppress(ssl.SSLError):
+        context.set_ecdh_curve("X25519")
     return context
 
 
@@ -111,7 +116,7 @@ class Tls:
         except (OSError, ValueError) as error:
             reason = (
                 f"{self._trust.file} cannot be made: {error}. Check that {self.venue.hex()} is the "
-                "venue's fingerprint, and write it into that file, or into the option fingerprints"
+                "venue's fingerprint, and give it in the option fingerprints"
             )
             raise Ending(reason, Next.STOP) from None
         self._check(self.venue)
@@ -119,7 +124,6 @@ class Tls:
     def _check(self, venue: bytes) -> None:
         if not self._trust.accepts(venue):
             raise Ending(
-                f"the node has the fingerprint {venue.hex()}, which is not the venue's. If the "
-                "venue has announced it, add it to the file KEY.venue beside the key, or to the "
-                "option fingerprints"
+                f"the node has the fingerprint {venue.hex()}, which is not the venue's: "
+                f"{self._trust}. If the venue has announced the new one, add it there"
             )
