@@ -1,19 +1,20 @@
 //! `reconnect`: how long many sessions need to be served again after their primary is killed, in
 //! plain text and in TLS.
 //!
-//! One thread polls all sessions, which have no keys. The two kinds take turns on one cluster.
+//! One thread polls all sessions. The two kinds take turns on a cluster without keys, and then on
+//! one with keys, as a venue needs them for other hosts.
 #![forbid(unsafe_code)]
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use gavel_benches::node;
-use gavel_client::{Client, ClientConfig, Encryption, Event, Limit};
+use gavel_client::{Client, ClientConfig, Encryption, Event, Key, Limit};
 use gavel_command::pause::pause;
 use gavel_command::session::new_uuid;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_types::{ClOrdId, Price, Qty, Side, SymbolId, TimeInForce};
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
@@ -43,30 +44,48 @@ struct Args {
 }
 
 fn main() -> ExitCode {
-    node::main("reconnect", || measure(&Args::parse()).map(|()| true))
+    node::main("reconnect", || {
+        let args = Args::parse();
+        measure(&args, None)?;
+        measure(&args, Some(&Key::from_seed(&[1; 32]))).map(|()| true)
+    })
 }
 
-fn measure(args: &Args) -> Result<()> {
+fn measure(args: &Args, key: Option<&Key>) -> Result<()> {
     let folder = node::folder(args.data.as_deref(), "reconnect-")?;
-    let dir = Some(folder.path().canonicalize()?);
-    let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config: None };
+    let dir = folder.path().canonicalize()?;
+    let config = key.map(|key| configure(&dir, key)).transpose()?;
+    let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir: Some(dir), config };
     let mut cluster = PrivateCluster::start(&setup)?;
     let mut kinds = [("plain text", Encryption::Plaintext), ("TLS", Encryption::Always)]
         .map(|(name, encryption)| (name, encryption, Vec::new()));
     for _ in 0..args.trials {
         for (_, encryption, times) in &mut kinds {
-            times.push(fail_over(&mut cluster, args.sessions, *encryption)?);
+            times.push(fail_over(&mut cluster, args.sessions, key, *encryption)?);
         }
     }
+    let keys = if key.is_some() { "with keys" } else { "without keys" };
     for (name, _, mut times) in kinds {
         times.sort_unstable();
         let [least, median, most] = [0, times.len() / 2, times.len() - 1].map(|nth| times[nth]);
         println!(
-            "{name}: median {:.1?} with {} connections, from {:.1?} to {:.1?}",
+            "{name} {keys}: median {:.1?} with {} connections, from {:.1?} to {:.1?}",
             median.0, median.1, least.0, most.0
         );
     }
     cluster.stop()
+}
+
+/// Writes a configuration that admits only `key`, and returns its path.
+fn configure(dir: &Path, key: &Key) -> Result<PathBuf> {
+    let public = String::from_iter(key.public().map(|byte| format!("{byte:02x}")));
+    let keys = dir.join("keys.toml");
+    let entry =
+        format!("[[key]]\nid = 1\nname = 'desk'\nrole = 'trade'\npublic_key = '{public}'\n");
+    std::fs::write(&keys, entry)?;
+    let config = dir.join("keyed.toml");
+    std::fs::write(&config, format!("[sessions]\nkeys = '{}'\n", keys.display()))?;
+    Ok(config)
 }
 
 /// Returns the time of the slowest session, and the connections that were made. The killed node
@@ -74,9 +93,10 @@ fn measure(args: &Args) -> Result<()> {
 fn fail_over(
     cluster: &mut PrivateCluster,
     sessions: i64,
+    key: Option<&Key>,
     encryption: Encryption,
 ) -> Result<(Duration, u64)> {
-    let open = |_| open(cluster.addrs(), encryption);
+    let open = |_| open(cluster.addrs(), key.cloned(), encryption);
     let mut clients = (0..sessions).map(open).collect::<Result<Vec<_>>>()?;
     let primary = clients[0].address().context("the session is connected")?;
     let mut waiting: Vec<_> = clients.iter_mut().collect();
@@ -110,9 +130,9 @@ fn fail_over(
     Ok((took, connections))
 }
 
-fn open(addrs: Vec<SocketAddr>, encryption: Encryption) -> Result<Client> {
+fn open(addrs: Vec<SocketAddr>, key: Option<Key>, encryption: Encryption) -> Result<Client> {
     let config = ClientConfig::new(addrs[0], new_uuid());
-    let mut client = Client::connect(ClientConfig { addrs, ..config })?;
+    let mut client = Client::connect(ClientConfig { addrs, key, ..config })?;
     client.set_encryption(encryption);
     ensure!(client.poll_until(PATIENCE, &mut |_| {}, Client::is_established)?, "no session");
     Ok(client)
