@@ -1,6 +1,6 @@
 ---
-# Removes the host gavel_target, reachable or not. Its data stays. Delete it from the inventory
-# afterwards.
+# Removes the host gavel_target, reachable or not. Its data stays, and its secrets go. Delete it
+# from the inventory afterwards.
 - name: Run the preflight checks
   ansible.builtin.import_playbook: plays/preflight.yml
   vars:
@@ -33,12 +33,10 @@
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Stop and disable the service
-      ansible.builtin.systemd_service:
-        name: "{{ item }}"
-        state: stopped
-        enabled: false
-      loop: "{{ ['gavel'] + (['gavel-fix'] if gavel_fix_enabled | default(false) | bool else []) }}"
+    - name: Stop it, and take its secrets
+      ansible.builtin.import_role:
+        name: gavel_node
+        tasks_from: retire
 
 - name: Update the FIX gateways
   ansible.builtin.import_playbook: plays/gateways.yml
