@@ -41,16 +41,19 @@
         name: gavel_node
         tasks_from: empty
 
-    - name: Set the archive aside
-      ansible.builtin.import_role:
-        name: gavel_node
-        tasks_from: set_archive_aside
-
     - name: Restore on one node
       ansible.builtin.import_role:
         name: gavel_backup
         tasks_from: restore
       when: inventory_hostname == gavel_voters[0].host and not ansible_check_mode
+
+    - name: Cut the archive back to the restored record
+      ansible.builtin.import_role:
+        name: gavel_node
+        tasks_from: set_archive_aside
+      vars:
+        gavel_node_files_to_go: later
+      when: not ansible_check_mode
 
     - name: Tune the host
       ansible.builtin.import_role:
@@ -63,3 +66,21 @@
 
 - name: Wait for the cluster
   ansible.builtin.import_playbook: plays/join.yml
+
+# The restored node has the longest log, so it goes first in a folder that the members share.
+- name: Continue the archives
+  hosts: gavel
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Continue that of the restored node
+      ansible.builtin.import_role:
+        name: gavel_node
+        tasks_from: continue_archive
+      when: inventory_hostname == gavel_voters[0].host and not ansible_check_mode
+
+    - name: Continue the others
+      ansible.builtin.import_role:
+        name: gavel_node
+        tasks_from: continue_archive
+      when: inventory_hostname != gavel_voters[0].host and gavel_self.role != 'witness' and not ansible_check_mode

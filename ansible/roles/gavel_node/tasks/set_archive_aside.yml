@@ -1,6 +1,6 @@
 ---
-# A restored venue cannot continue an archive that has later records. The files stay in the folder,
-# which may be large or a mount point. Hosts that share it take turns, and only the first finds any.
+# The files stay in the folder, which may be large or a mount point. Hosts that share it take turns,
+# and only the first finds any.
 - name: Set the order archive aside in its folder
   ansible.builtin.command:
     argv:
@@ -8,17 +8,11 @@
       - --user=gavel
       - --
       - sh
-      - -ec
-      - |
-        [ -d "$0" ] || exit 0
-        cd "$0"
-        set -- $(ls | grep -xE '[0-9]{9}|pruned')
-        [ $# -gt 0 ] || exit 0
-        aside=set-aside-$(date -u +%Y%m%dT%H%M%SZ)
-        mkdir "$aside"
-        mv -t "$aside" "$@"
-        echo "$PWD/$aside"
+      - -s
       - "{{ gavel_node_settings.archive.dir if gavel_node_has_archive_dir else '/var/lib/gavel-archive' }}"
+      - "{{ gavel_node_restored_index }}"
+      - "{{ gavel_node_files_to_go }}"
+    stdin: "{{ lookup('file', 'set_archive_aside.sh') }}"
   register: gavel_node_archive_aside
   changed_when: gavel_node_archive_aside.stdout != ''
   throttle: 1
