@@ -42,6 +42,13 @@
             msg: "{{ gavel_last_record.stderr }}"
           when: "'would be refused' in gavel_last_record.stderr and not ansible_check_mode"
 
+        # A release without --open opens by default.
+        - name: Ask which flags the release knows
+          ansible.builtin.command: gavel cluster switch-site --help
+          register: gavel_switch_help
+          changed_when: false
+          check_mode: false
+
         - name: Stop the node
           ansible.builtin.systemd_service:
             name: gavel
@@ -51,7 +58,8 @@
           ansible.builtin.command:
             argv: >-
               {{ gavel_switch_site + ['--name=' ~ gavel_confirm]
-              + (['--closed'] if gavel_start_closed | default(false) | bool else []) }}
+              + (['--closed'] if gavel_start_closed | default(true) | bool
+                 else ['--open'] | select('in', gavel_switch_help.stdout)) }}
           register: gavel_site_switch
           changed_when: true
 

@@ -17,7 +17,7 @@ gavel_preflight_timeout_s: 10
 gavel_timeout_s: 600
 gavel_target: ""
 gavel_confirm: ""
-gavel_start_closed: false
+gavel_start_closed: true
 gavel_accept_history_loss: false
 gavel_rollback_to: ""
 gavel_steps: []

@@ -1,9 +1,16 @@
 ---
+# A release without --open opens by default.
+- name: Ask which flags the release knows
+  ansible.builtin.command: gavel restore --help
+  register: gavel_backup_help
+  changed_when: false
+
 - name: Restore the backup
   ansible.builtin.command:
     argv: >-
       {{ ['gavel', 'restore', gavel_backup_folder.path, gavel_data_dir, '--json']
-      + (['--as-venue', '--closed'] if gavel_start_closed | bool else []) }}
+      + (['--as-venue', '--closed'] if gavel_start_closed | bool
+         else ['--open'] | select('in', gavel_backup_help.stdout)) }}
   register: gavel_backup_restored
   changed_when: true
 
@@ -24,9 +31,8 @@
       state: "{{ 'digest {digest} at record {index}'.format(**gavel_backup_restored.stdout | from_json) }}"
       warnings: "{{ gavel_backup_restored.stderr_lines | select('search', 'WARNING') | list }}"
 
-- name: Warn that the venue opens at once
+- name: Say when the venue opens
   ansible.builtin.debug:
     msg: >-
-      WARNING: the venue trades as soon as it starts, with orders that firms may have cancelled.
-      With -e gavel_start_closed=true it waits for `gavel venue open`.
-  when: not gavel_start_closed | bool
+      {{ 'Nothing matches until `gavel venue open`.' if gavel_start_closed | bool
+      else 'WARNING: the venue trades as soon as it starts, with orders that firms may have cancelled.' }}
