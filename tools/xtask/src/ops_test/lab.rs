@@ -16,8 +16,8 @@ use std::time::Instant;
 /// The hosts of the inventory `three-nodes`.
 pub(crate) const NODES: RangeInclusive<u8> = 1..=3;
 pub(crate) const CONFIRM: &str = "-e gavel_confirm=three-nodes";
-/// A file in the inventory that exists while the client must use no TLS.
-const PLAINTEXT: &str = "client.plaintext";
+/// The client's program in the inventory: that of the package from which its key dates.
+const CLIENT: &str = "client/usr/bin/gavel";
 /// Creates fake /proc and /sys files for tuning, because the hosts share this machine's kernel.
 pub(crate) const MADE_UP_KERNEL: &str = "mkdir /srv/kernel && cd /srv/kernel &&
     mkdir -p proc/sys/vm sys/devices/system/cpu &&
@@ -25,8 +25,9 @@ pub(crate) const MADE_UP_KERNEL: &str = "mkdir /srv/kernel && cd /srv/kernel &&
     echo 60 >proc/sys/vm/swappiness && cp /sys/devices/system/cpu/online sys/devices/system/cpu";
 
 /// Lines appended to `gavel_node_config`, the last variable of each example inventory. Frequent
-/// snapshots keep the tenth restart as short as the first.
+/// snapshots keep the tenth restart as short as the first, and small segments are soon reused.
 const SMALL_NODES: &str = "      book: { orders_max: 65536, pages_max: 4096, symbols_max: 16 }
+      journal: { segment_mib: 4 }
       snapshots: { every_records: 20000 }\n";
 
 pub(crate) struct Lab {
@@ -72,6 +73,16 @@ impl Package {
         Ok(Self { path: path.canonicalize()?, version: version.trim().to_owned() })
     }
 
+    fn extract(&self, folder: &Path) -> Result<()> {
+        output(Command::new("dpkg-deb").arg("--extract").arg(&self.path).arg(folder)).map(drop)
+    }
+
+    /// Whether its order port serves TLS, which came with this script.
+    pub(crate) fn has_tls(&self) -> Result<bool> {
+        let files = output(Command::new("dpkg-deb").arg("--contents").arg(&self.path))?;
+        Ok(files.contains("usr/lib/gavel/set-up"))
+    }
+
     fn build(binaries: Option<&Path>, out: &Path, version: Option<&str>) -> Result<Self> {
         let mut xtask = Command::new(std::env::current_exe()?);
         xtask.args(["package", "--json", "--out"]).arg(out).stderr(Stdio::inherit());
@@ -97,7 +108,7 @@ impl Lab {
             Some(path) => Package::at(path)?,
             None => Package::build(args.binaries.as_deref(), &folder.join("new"), None)?,
         };
-        output(Command::new("dpkg-deb").arg("--extract").arg(&new.path).arg(folder))?;
+        new.extract(folder)?;
         let binaries = folder.join("usr/bin");
         let log = folder.join("ansible.log");
         File::create(&log)?;
@@ -159,13 +170,7 @@ impl Lab {
         fs::write(self.inventory.join("hosts.yml"), text + SMALL_NODES)?;
         self.select(package)?;
         self.play("secrets.yml")?;
-        self.add_client_key(2)?;
-        // The releases without this script have no TLS. Their keys keep plain text in an upgrade.
-        let files = output(Command::new("dpkg-deb").arg("--contents").arg(&package.path))?;
-        if !files.contains("usr/lib/gavel/set-up") {
-            fs::write(self.inventory.join(PLAINTEXT), "")?;
-        }
-        Ok(())
+        self.add_client_key(2, package)
     }
 
     /// Writes a file of the inventory.
@@ -180,17 +185,15 @@ impl Lab {
         self.write("group_vars/all/package.json", &json!({"gavel_package": package.path}))
     }
 
-    /// Adds a key to the inventory; the client uses it from now on.
-    pub(crate) fn add_client_key(&self, id: u32) -> Result<()> {
+    /// Adds a key to the inventory; from now on the client uses it, and the program of `package`.
+    pub(crate) fn add_client_key(&self, id: u32, package: &Package) -> Result<()> {
         let made = self.inventory.join("new.key");
         let mut gaveld = Command::new(self.binaries.join("gaveld"));
         let mut entry: toml::Table = output(gaveld.arg("--make-key").arg(&made))?.parse()?;
         entry["key"][0]["id"] = id.into();
         entry["key"][0]["name"] = format!("client-{id}").into();
         fs::rename(made, self.inventory.join("client.key"))?;
-        if self.inventory.join(PLAINTEXT).exists() {
-            fs::remove_file(self.inventory.join(PLAINTEXT))?;
-        }
+        package.extract(&self.inventory.join("client"))?;
         let mut keys =
             File::options().append(true).open(self.inventory.join("secrets/keys.toml"))?;
         Ok(write!(keys, "\n{entry}")?)
@@ -204,19 +207,28 @@ impl Lab {
     }
 
     pub(crate) fn try_play(&self, words: &str) -> Result<(bool, String)> {
-        self.run(self.hosts.controller(self.ansible.programs.join("ansible-playbook")), words)
+        let mut playbook = self.hosts.controller(self.ansible.programs.join("ansible-playbook"));
+        playbook.arg("-i").arg(self.inventory.join("hosts.yml"));
+        self.run(playbook, words)
     }
 
     /// Runs a playbook while a client trades; no order may be lost or duplicated.
     pub(crate) fn play_under_load(&self, words: &str) -> Result<Watched> {
+        let playbook = self.ansible.programs.join("ansible-playbook");
+        self.under_load(&[playbook, "-i".into(), self.inventory.join("hosts.yml")], words)
+    }
+
+    /// As [`Lab::play_under_load`], for a command on a host.
+    pub(crate) fn ssh_under_load(&self, host: u8, words: &str) -> Result<Watched> {
+        self.under_load(&["ssh".into()], &format!("host{host} {words}"))
+    }
+
+    fn under_load(&self, command: &[PathBuf], words: &str) -> Result<Watched> {
         let nodes: Vec<_> = NODES.map(|host| format!("{}:9010", address(host))).collect();
-        let mut watch = self.hosts.controller(self.binaries.join("gavel"));
+        let mut watch = self.hosts.controller(self.inventory.join(CLIENT));
         watch.args(["drill", "watch", "--orders", "--json", "--connect", &nodes.join(",")]);
         watch.arg("--key").arg(self.inventory.join("client.key"));
-        watch.args(self.inventory.join(PLAINTEXT).exists().then_some("--plaintext"));
-        watch
-            .args(["--rate", if self.is_short { "100" } else { "500" }, "--"])
-            .arg(self.ansible.programs.join("ansible-playbook"));
+        watch.args(["--rate", if self.is_short { "100" } else { "500" }, "--"]).args(command);
         let (succeeded, printed) = self.run(watch, words)?;
         ensure!(succeeded, "{printed}\n{words} failed under load");
         let report: Value = serde_json::from_str(printed.lines().last().unwrap_or_default())?;
@@ -231,7 +243,7 @@ impl Lab {
     }
 
     fn run(&self, mut command: Command, words: &str) -> Result<(bool, String)> {
-        command.arg("-i").arg(self.inventory.join("hosts.yml")).args(words.split_whitespace());
+        command.args(words.split_whitespace());
         self.ansible.prepare(&mut command);
         let start = Instant::now();
         let output = command.output()?;
@@ -262,6 +274,13 @@ impl Lab {
     pub(crate) fn status(&self, host: u8) -> Result<Value> {
         let printed = self.hosts.ssh(host, "gavel cluster status /var/lib/gavel --json")?;
         Ok(serde_json::from_str::<Value>(&printed)?["nodes"][0].take())
+    }
+
+    /// The JSON that a verb of the admin API prints on a host.
+    pub(crate) fn admin(&self, host: u8, verb: &str) -> Result<Value> {
+        let credentials = "--token-file /etc/gavel/admin.token --ca /etc/gavel/ca.crt";
+        let printed = self.hosts.ssh(host, &format!("gavel {verb} --json {credentials}"))?;
+        serde_json::from_str(&printed).with_context(|| format!("{verb} printed {printed:?}"))
     }
 
     /// The primary's status. Node ids equal host numbers.

@@ -1,9 +1,9 @@
 //! Scenarios of planned work: set-up, upgrades, configuration and members.
 
-use super::lab::{CONFIRM, Lab, changes};
-use crate::hosts::address;
-use anyhow::{Result, ensure};
-use serde_json::json;
+use super::lab::{CONFIRM, Lab, NODES, changes};
+use crate::hosts::{address, wait_until};
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
 use std::fs;
 
 const UPGRADES: usize = 10;
@@ -52,9 +52,64 @@ pub(super) fn upgrade(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
+/// The last step of an upgrade. A client of the older package goes on trading, also without TLS.
+pub(super) fn new_rules(lab: &Lab) -> Result<()> {
+    lab.ssh_under_load(lab.primary()?.0, "gavel cluster upgrade /var/lib/gavel")?;
+    let port = lab.admin(lab.primary()?.0, "status")?["order_port"].take();
+    eprintln!("    {port}");
+    let keys = port["plaintext_keys"].as_array().context("the status has no order port")?;
+    ensure!(keys.contains(&json!("client-2")) != lab.old.has_tls()?, "wrong keys: {port}");
+    ensure!(port["fingerprint"].is_string(), "the venue has no identity");
+    Ok(())
+}
+
+/// Once every node has reused the log of the first orders, its archive still exports them.
+pub(super) fn export(lab: &Lab) -> Result<()> {
+    let first_order = "gavel data orders /var/lib/gavel-archive | grep -m1 NEWO | cut -d, -f2";
+    // Each round trades for ten seconds, and frees the log by a snapshot.
+    wait_until("the log to be reused", || {
+        lab.ssh_under_load(1, "sleep 10")?;
+        for host in NODES {
+            lab.admin(host, "node take-snapshot")?;
+        }
+        let Ok(first) = lab.hosts.ssh(1, first_order)?.trim().parse::<u64>() else {
+            return Ok(false);
+        };
+        let mut is_reused = true;
+        for printed in lab.on_nodes("gavel data journal ls /var/lib/gavel --json")? {
+            let log: Value = serde_json::from_str(&printed)?;
+            let segments = log["segments"].as_array().context("the log has no segments")?;
+            let oldest = segments.iter().filter_map(|it| it["first_index"].as_u64()).min();
+            is_reused &= oldest > Some(first);
+        }
+        Ok(is_reused)
+    })?;
+    ensure!(whole_archives(lab)? == NODES.len(), "an archive has a gap");
+    Ok(())
+}
+
+/// Checks that each node's archive works, and counts those that export all of the venue's orders.
+pub(super) fn whole_archives(lab: &Lab) -> Result<usize> {
+    let mut count = 0;
+    for host in NODES {
+        let archive = lab.admin(host, "status")?["archive"].take();
+        let works = archive["error"].is_null() && archive["index"].as_u64() > Some(0);
+        ensure!(works, "the archive of host{host} fails: {archive}");
+        if archive["gaps"] == 0 {
+            // These fail if a record is missing.
+            lab.hosts.ssh(host, "gavel data archive verify /var/lib/gavel-archive")?;
+            let csv = lab.hosts.ssh(host, "gavel data orders /var/lib/gavel-archive")?;
+            let orders = csv.matches(",NEWO,").count();
+            eprintln!("    host{host} exports {orders} orders");
+            count += usize::from(orders > 0);
+        }
+    }
+    Ok(count)
+}
+
 pub(super) fn configure(lab: &Lab) -> Result<()> {
     let processes = lab.process_ids()?;
-    lab.add_client_key(3)?;
+    lab.add_client_key(3, &lab.new)?;
     lab.play("configure.yml")?;
     ensure!(lab.process_ids()? == processes, "a new client key restarted a node");
 
@@ -116,9 +171,13 @@ pub(super) fn members(lab: &Lab) -> Result<()> {
     lab.play_under_load(&format!("add-node.yml {target}"))?;
     ensure!(lab.primary()?.1["voters"] == 4, "host4 does not vote");
     ensure!(changes(&lab.play(&format!("add-node.yml {target}"))?)? == 0, "it was added twice");
+    let timer = "systemctl is-active gavel-backup.timer";
+    let secrets = "/var/lib/gavel/identity.pem /etc/gavel/cluster.key /etc/gavel/admin.token";
+    lab.hosts.ssh(4, &format!("{timer} && ls {secrets}"))?;
     lab.play_under_load(&format!("remove-node.yml {target} {CONFIRM}"))?;
     ensure!(lab.primary()?.1["voters"] == 3, "host4 still votes");
-    lab.hosts.ssh(4, "! systemctl is-active gavel")?;
+    lab.hosts.ssh(4, &format!("! systemctl is-active gavel && ! {timer}"))?;
+    lab.hosts.ssh(4, &format!("! ls {secrets} | grep . && ! grep -rl 'PRIVATE KEY' /etc/gavel"))?;
     ensure!(changes(&lab.play("deploy.yml")?)? == 0, "the removal left work for deploy.yml");
     ensure!(lab.process_ids()? == processes, "a change of members restarted a node");
     Ok(())

@@ -33,21 +33,30 @@ pub(super) fn backup_and_restore(lab: &Lab) -> Result<()> {
     let identities = || lab.on_nodes("cat /var/lib/gavel/identity.pem");
     let identity = identities()?;
     lab.on_nodes("systemctl start gavel-backup && ls /var/backups/gavel/daily-*/manifest.json")?;
+    let (primary, _) = lab.primary()?;
     lab.on_nodes(ERASE)?;
+    // An archive that ends early cannot be continued, and must not be left failing.
+    lab.hosts.ssh(primary, "ls /var/lib/gavel-archive/0*/*.gva | tail -n +3 | xargs rm")?;
     let restored = state(&lab.play(&restore("good"))?)?;
     ensure!(identities()? == identity, "the restored venue has another TLS identity");
-    lab.on_nodes("gavel data archive ls /var/lib/gavel-archive/set-aside-*")?;
+    // Only the archive of the standby that made the backup is sure to reach its snapshot.
+    ensure!(super::lifecycle::whole_archives(lab)? > 0, "every archive has a gap");
+    let folders = "ls -d /var/lib/gavel-archive/set-aside-*";
+    lab.on_nodes(&format!("{folders} && {folders} | xargs -n1 gavel data archive verify"))?;
     eprintln!("    saved {saved}, restored {restored}");
     ensure!(saved == restored, "the restored state differs");
     // The backup was made while the client had resting orders, which must be back.
     let (primary, _) = lab.primary()?;
-    let admin = |verb: &str| {
-        let credentials = "--token-file /etc/gavel/admin.token --ca /etc/gavel/ca.crt";
-        lab.hosts.ssh(primary, &format!("gavel {verb} --json {credentials}"))
-    };
-    let listed: serde_json::Value = serde_json::from_str(&admin("symbols")?)?;
+    let listed = lab.admin(primary, "symbols")?;
     ensure!(listed["symbols"][0]["orders"].as_u64() > Some(0), "the book is empty: {listed}");
-    admin("mass-cancel --symbol 1").map(drop)
+    lab.admin(primary, "mass-cancel --symbol 1")?;
+    open(lab, primary)
+}
+
+/// Opens a recovered venue, which must have started closed.
+fn open(lab: &Lab, primary: u8) -> Result<()> {
+    ensure!(lab.admin(primary, "status")?["venue"]["closed"] == true, "it has opened by itself");
+    lab.admin(primary, "venue open").map(drop)
 }
 
 pub(super) fn replace_node(lab: &Lab) -> Result<()> {
@@ -76,7 +85,7 @@ pub(super) fn switch_site(lab: &Lab) -> Result<()> {
     ensure!(status["serves"] == true && status["voters"] == 1, "it is not the venue: {status}");
     ensure!(status["commit"].as_u64() > before["commit"].as_u64(), "it lacks records: {status}");
     ensure!(changes(&lab.play(&confirmed)?)? == 0, "the second run reports changes");
-    Ok(())
+    open(lab, 4)
 }
 
 pub(super) fn failed_upgrade(lab: &Lab) -> Result<()> {

@@ -75,7 +75,7 @@ pub(super) fn site(server: &Server<'_>) -> Result<()> {
     }
     lab.select(&lab.new)?;
     lab.play("secrets.yml")?;
-    lab.add_client_key(2)?;
+    lab.add_client_key(2, &lab.new)?;
     lab.play("site.yml")?;
     eprintln!("  AF_XDP: {}", server.wait_for_bypass()?);
     server.lead()?;
