@@ -87,6 +87,8 @@ pub struct Plan {
     pub loosened: Vec<String>,
     /// The names of the FIX sessions that the change adds.
     pub added_fix: Vec<String>,
+    /// The names of the existing firms that gain an account.
+    pub firms_with_new_accounts: Vec<String>,
     /// How many existing instruments, calendars, firms, keys and FIX sessions the request omits.
     pub left_out: usize,
     /// Why nothing changes, where that is not simply because the venue is as requested.
@@ -390,8 +392,8 @@ impl<'a> Planner<'a> {
              resting orders stay."
                 .into()
         } else {
-            "Authentication is off: every client on a node's host may trade and administer the \
-             venue, and with orders.open every other. Clients are disconnected."
+            "Authentication is off: on a node's host, root and the node's user may trade and \
+             administer the venue, and with orders.open everybody. Clients are disconnected."
                 .into()
         });
     }

@@ -125,6 +125,9 @@ impl Planner<'_> {
                 let what = format!("was replaced as key {former}");
                 return Err(place.invalid("public_key", what, NEW_KEY));
             }
+            if key.is_revoked && one.revoked.is_none() {
+                self.plan.why_unchanged = Some(format!("Key {} stays revoked.", key.key.name));
+            }
             self.put_key(key);
         }
         self.check_key_names(&places)

@@ -226,6 +226,9 @@ impl Planner<'_> {
         if old.is_none() || is_redefined {
             self.put_definition(&base, &new, may_cancel);
         }
+        if super::loosening::loosens_bounds(&base.definition, &new.definition, given) {
+            self.plan.loosened.push(format!("the bounds of {}", self.after.label(symbol)));
+        }
         // The machine marks an expiry in the instrument's entry.
         let lacks_entry =
             new.product.contract.expires.0 != 0 && !self.after.entries.contains_key(&symbol);
@@ -239,6 +242,9 @@ impl Planner<'_> {
             self.plan.draft.ranges(&new.bands, &new.ranges);
             self.plan.touches_risk = true;
             self.after.take_symbol(symbol, new);
+            if super::loosening::loosens_bands(&base, &new) {
+                self.plan.loosened.push(format!("the bands of {}", self.after.label(symbol)));
+            }
         }
         if new.auction_rules != base.auction_rules {
             self.plan.draft.auction_rules(symbol, new.auction_rules);

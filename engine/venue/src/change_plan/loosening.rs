@@ -6,8 +6,11 @@
 
 use super::Planner;
 use crate::reference_data_copy::ClientKey;
-use gavel_api::model::FixSession;
-use gavel_types::{KeyRole, ProtectionLimits, RiskLimits, ScopedLimits};
+use gavel_api::model::{FixSession, Instrument};
+use gavel_book::SymbolSettings;
+use gavel_types::{
+    DefineSymbol, KeyRole, Price, ProtectionLimits, QuotaEntry, RiskLimits, ScopedLimits, Width,
+};
 use std::collections::BTreeMap;
 
 impl Planner<'_> {
@@ -39,9 +42,14 @@ impl Planner<'_> {
             let moved = new.accounts.iter().filter(|it| owners.get(it).is_some_and(|it| it != &id));
             loosened.extend(moved.map(|account| format!("the owner of account {account}")));
             let Some(old) = before.firms.get(id) else { continue };
+            if !new.without(Some(old)).is_empty() {
+                self.plan.firms_with_new_accounts.push(new.name.clone());
+            }
             if old.has_left {
                 loosened.push(format!("the removal of firm {}", new.name));
-            } else if loosens_limits(&old.controls.limits, &new.controls.limits) {
+            } else if loosens_limits(&old.controls.limits, &new.controls.limits)
+                || loosens_quotas(&old.quotas, &new.quotas)
+            {
                 loosened.push(format!("the limits of firm {}", new.name));
             }
         }
@@ -89,6 +97,14 @@ pub(super) fn loosens_limits(old: &RiskLimits, new: &RiskLimits) -> bool {
         || new.duplicate_ms < old.duplicate_ms
 }
 
+fn loosens_quotas(old: &QuotaEntry, new: &QuotaEntry) -> bool {
+    let each = |it: &QuotaEntry| {
+        let QuotaEntry { sessions, connections, orders, levels, positions, accounts, rows } = *it;
+        [sessions, connections, orders, levels, positions, accounts, rows]
+    };
+    std::iter::zip(each(old), each(new)).any(|(old, new)| rises(old, new))
+}
+
 pub(super) fn loosens_scope(old: &ScopedLimits, new: &ScopedLimits) -> bool {
     rises(old.qty_max.0, new.qty_max.0)
         || rises(old.position_max.0, new.position_max.0)
@@ -101,4 +117,34 @@ pub(super) fn loosens_protection(old: &ProtectionLimits, new: &ProtectionLimits)
         || rises(old.net_max, new.net_max)
         || rises(old.fills_max, new.fills_max)
         || new.window_ms < old.window_ms
+}
+
+/// True if the request names a bound of price or quantity that admits more than the old one.
+pub(super) fn loosens_bounds(old: &DefineSymbol, new: &DefineSymbol, given: &Instrument) -> bool {
+    let qty_max = |it: &DefineSymbol, other: &DefineSymbol| {
+        u128::from(it.qty_max.0) * 10_u128.pow(other.qty_scale.into())
+    };
+    given.qty_max.is_some() && qty_max(new, old) > qty_max(old, new)
+        || given.price_max.is_some() && new.price_max > old.price_max
+        || rises(old.protection.0, new.protection.0)
+        || given.price_min.is_some() && new.price_min < old.price_min
+}
+
+/// True if a range widens, or a price limit moves outward or is removed. The limits follow each
+/// day's prices, so a move of both in one direction does not count.
+pub(super) fn loosens_bands(old: &SymbolSettings, new: &SymbolSettings) -> bool {
+    let widens = |Width(old), Width(new)| {
+        old != 0 && (new.signum() != old.signum() || new.unsigned_abs() > old.unsigned_abs())
+    };
+    let dynamic = |it: &SymbolSettings| it.ranges.dynamic(it.bands.dynamic);
+    let [was, is] = [old.bands, new.bands].map(|it| (it.low, it.high));
+    let lowers = was.0 != Price(0) && is.0 < was.0;
+    let raises = was.1 != Price::NULL && is.1 > was.1;
+    let is_shift = lowers && is.1 < was.1 || raises && is.0 > was.0;
+    widens(dynamic(old), dynamic(new))
+        || widens(old.ranges.fixed, new.ranges.fixed)
+        || widens(old.ranges.extension, new.ranges.extension)
+        || (lowers || raises) && !is_shift
+        || old.bands.low != Price(0) && new.bands.low == Price(0)
+        || old.bands.high != Price::NULL && new.bands.high == Price::NULL
 }

@@ -8,6 +8,7 @@ fn only_a_wider_right_another_credential_or_a_looser_limit_counts_as_loosened() 
     let firm = "[[firm]]\nname = 'a'\n";
     let account = "[[account]]\nid = 1\n";
     let fix = "[[fix_session]]\nname = 'A'\n";
+    let instrument = "[[instrument]]\nname = 'GVL1'\n";
     let own_key = "[[key]]\nid = 1\n";
     let scope = |most| format!("scoped_limits = [{{ instrument = 'GVL1', qty_max = '{most}' }}]");
     let session = format!("sessions = ['{}']", "07".repeat(16));
@@ -17,6 +18,10 @@ fn only_a_wider_right_another_credential_or_a_looser_limit_counts_as_loosened() 
         format!("{account}protection = {{ quote_fills_max = 5, quote_window_ms = 9 }}"),
         format!("{fix}certificate = 'new'\ndisabled = true"),
         format!("{}{session}", key(1, "k")),
+        format!("{instrument}band_low = '5'\nband_high = '50'\nband_dynamic = '2%'"),
+        format!("{instrument}qty_max = '10'\nprice_max = '200'\nband_extension = '1%'"),
+        format!("{instrument}protection = '1'"),
+        format!("{firm}shares = {{ orders = 5 }}"),
     ] {
         venue.apply(&text).unwrap();
     }
@@ -38,6 +43,24 @@ fn only_a_wider_right_another_credential_or_a_looser_limit_counts_as_loosened() 
         (fix, "certificate = 'new'\nreset = 'logon'", ""),
         (fix, "certificate = 'old'", "the access of FIX session A"),
         (fix, "disabled = false", "the access of FIX session A"),
+        (
+            instrument,
+            "band_low = '4'\nband_high = '49'\nband_dynamic = '1%'\nband_static = '9%'",
+            "",
+        ),
+        (instrument, "band_low = '4'", "the bands of GVL1"),
+        (instrument, "band_high = '51'", "the bands of GVL1"),
+        (instrument, "protection = '2'", "the bounds of GVL1"),
+        (instrument, "band_low = '6'\nband_high = '60'", ""),
+        (instrument, "band_extension = '5%'", "the bands of GVL1"),
+        (instrument, "qty_max = '9'\nprice_max = '199'", ""),
+        (instrument, "qty_max = '11'", "the bounds of GVL1"),
+        (instrument, "price_max = '201'", "the bounds of GVL1"),
+        (firm, "shares = { orders = 4, sessions = 3 }", ""),
+        (firm, "shares = { orders = 6 }", "the limits of firm a"),
+        (instrument, "band_dynamic = '3%'", "the bands of GVL1"),
+        (instrument, "band_dynamic = '0'", "the bands of GVL1"),
+        (instrument, "band_high = 'none'", "the bands of GVL1"),
         (own_key, "role = 'read'", ""),
         (own_key, "revoked = true", ""),
         (own_key, "role = 'admin'", "the rights of key k"),
@@ -65,4 +88,15 @@ fn an_account_that_goes_to_another_firm_counts_as_loosened() {
     let file = VenueChange::Apply(toml::from_str(&text).unwrap());
     let planned = plan(&venue.in_force(), &file, venue.context()).unwrap();
     assert_eq!(planned.loosened, ["the owner of account 2"]);
+    assert_eq!(planned.firms_with_new_accounts, ["a", "b"]);
+}
+
+#[test]
+fn a_file_that_lists_a_revoked_key_is_told_that_it_stays_so() {
+    let mut venue = Venue::founded("", "");
+    venue.apply(&format!("{}\n{}", key(1, "k"), key(2, "other"))).unwrap();
+    venue.apply("[[key]]\nid = 1\nrevoked = true").unwrap();
+    let file = VenueChange::Apply(toml::from_str(&key(1, "k")).unwrap());
+    let planned = plan(&venue.in_force(), &file, venue.context()).unwrap();
+    assert_eq!(planned.why_unchanged.unwrap(), "Key k stays revoked.");
 }

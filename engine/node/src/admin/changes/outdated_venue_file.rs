@@ -25,8 +25,12 @@ impl Service {
             return Ok(());
         }
         let mut named = plan.loosened.clone();
-        if !plan.added_fix.is_empty() {
-            let trail = self.reference_handle.ask(|it| it.reference_data().audit(0).collect())?;
+        if !plan.added_fix.is_empty() || !plan.firms_with_new_accounts.is_empty() {
+            let trail: Vec<_> =
+                self.reference_handle.ask(|it| it.reference_data().audit(0).collect())?;
+            let losers = firms_that_lost_accounts(&trail);
+            let again = plan.firms_with_new_accounts.iter().filter(|it| losers.contains(*it));
+            named.extend(again.map(|name| format!("the accounts of firm {name}")));
             let removed = removed_fix_sessions(trail);
             named.extend(plan.added_fix.iter().filter_map(|name| match &removed {
                 Some(all) => {
@@ -59,6 +63,19 @@ pub(super) fn changes_to_log(plan: &Plan) -> Vec<String> {
 
 fn removed_name(change: &str) -> Option<&str> {
     change.strip_prefix("FIX session ")?.strip_suffix(" is removed.")
+}
+
+/// The firms from which the trail shows that an account was taken.
+fn firms_that_lost_accounts(trail: &[AuditEntry]) -> BTreeSet<String> {
+    let notes = trail.iter().filter_map(|entry| match &entry.cause {
+        AuditCause::Change(bytes) => serde_json::from_slice::<Note>(bytes).ok(),
+        _ => None,
+    });
+    let firm_of = |change: String| {
+        let (firm, rest) = change.strip_prefix("Firm ")?.split_once(" changes: ")?;
+        rest.contains("loses account").then(|| firm.to_owned())
+    };
+    notes.flat_map(|note| note.changes).filter_map(firm_of).collect()
 }
 
 /// The names of all FIX sessions that were ever removed; `None` if the trail may lack one.
@@ -94,6 +111,8 @@ mod tests {
             let stamp = Stamp { index: Index(number), term: Term(1), time: Nanos(0) };
             AuditEntry { number, stamp, cause: AuditCause::Change(note) }
         };
+        let moved = ["Firm a changes: gains accounts 1.", "Firm b changes: loses accounts 1."];
+        assert_eq!(firms_that_lost_accounts(&[entry(1, &moved)]), ["b".into()].into());
         let removal = "FIX session A is removed.";
         let whole = vec![entry(1, &[]), entry(2, &[removal, "Firm a changes.", "and 9 more"])];
         assert_eq!(removed_fix_sessions(whole), Some(["A".into()].into()));
