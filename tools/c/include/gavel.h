@@ -1059,10 +1059,12 @@ typedef struct gavel_established {
 
 // Why a connection is gone.
 typedef struct gavel_disconnected {
-    // The reason, for people.
+    // The beginning of whole_text.
     char text[160];
     // Connecting again would not help, and gavel_client_next returns GAVEL_ERROR_FATAL.
     bool is_fatal;
+    // The reason and its remedy, for people.
+    const char *whole_text;
 } gavel_disconnected;
 
 // A request whose answer a rollback has undone. The client does not send it again.

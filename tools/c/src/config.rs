@@ -151,7 +151,7 @@ impl gavel_config {
             }
             client.set_encryption(Encryption::Plaintext);
         }
-        if has(GAVEL_CONFIG_ALWAYS_TLS) {
+        if has(GAVEL_CONFIG_ALWAYS_TLS) || !self.fingerprints.is_null() {
             client.set_encryption(Encryption::Always);
         }
         if !self.fingerprints.is_null() {

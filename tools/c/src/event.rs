@@ -473,10 +473,12 @@ pub struct gavel_established {
 #[derive(Clone, Copy, Debug)]
 #[repr(C)]
 pub struct gavel_disconnected {
-    /// The reason, for people.
+    /// The beginning of whole_text.
     pub text: [c_char; 160],
     /// Connecting again would not help, and gavel_client_next returns GAVEL_ERROR_FATAL.
     pub is_fatal: bool,
+    /// The reason and its remedy, for people.
+    pub whole_text: *const c_char,
 }
 
 /// A request whose answer a rollback has undone. The client does not send it again.

@@ -5,12 +5,14 @@
 use crate::event::*;
 use crate::pointers::Text;
 use crate::quotes::{self, gavel_rejected_entry};
+use crate::status::ERROR_BYTES;
 use gavel_client::{Depth, Event, Notice, NoticeBody, Report, SequencedBody, Update};
 use gavel_types::limits::QUOTE_ENTRIES_MAX;
 use gavel_types::{
     Asset, ExecCanceled, ExecId, Fees, InstrumentNotice, MassActionResponse, OpenOrder, OrderState,
     PartyLimits, PastFill, Product, SecurityMark, Settlement, TICK_ROWS_MAX,
 };
+use std::ffi::c_char;
 
 /// The most levels of a depth snapshot: 64 on each side.
 const LEVELS_MAX: usize = 128;
@@ -24,6 +26,7 @@ pub(crate) struct Current {
     tick_rows: Vec<gavel_tick_row>,
     lost: Vec<gavel_lost_request>,
     rejected_entries: Vec<gavel_rejected_entry>,
+    reason: Box<[c_char; ERROR_BYTES]>,
     /// The program has taken the event of a rollback, and has not confirmed it yet.
     pub(crate) has_rollback: bool,
 }
@@ -45,6 +48,7 @@ impl Current {
             tick_rows: Vec::with_capacity(TICK_ROWS_MAX),
             lost: Vec::new(),
             rejected_entries: Vec::with_capacity(QUOTE_ENTRIES_MAX),
+            reason: Box::new([0; ERROR_BYTES]),
             has_rollback: false,
         }
     }
@@ -310,8 +314,12 @@ impl Current {
                 GAVEL_EVENT_ESTABLISHED
             }
             Event::Disconnected(reason) => {
-                let text = Text::array(reason);
-                body.disconnected = gavel_disconnected { text, is_fatal: reason.is_fatal() };
+                *self.reason = Text::array(reason);
+                body.disconnected = gavel_disconnected {
+                    text: Text::array(reason),
+                    is_fatal: reason.is_fatal(),
+                    whole_text: self.reason.as_ptr(),
+                };
                 GAVEL_EVENT_DISCONNECTED
             }
             Event::RolledBack { last, surviving, lost, is_complete } => {
@@ -501,5 +509,25 @@ fn past_fill(it: &PastFill) -> gavel_past_fill {
         side: it.side.code(),
         is_aggressor: it.is_aggressor,
         is_busted: it.is_busted,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_client::{DisconnectReason, VenueFingerprint};
+
+    #[test]
+    fn a_long_reason_for_a_disconnect_keeps_its_remedy() {
+        let shown = VenueFingerprint([1; 32]);
+        let reason = DisconnectReason::OtherVenue { shown, trusted: "desk.key.venue has none" };
+        let mut current = Current::new();
+        let event = current.set(Update::Event(Event::Disconnected(reason)));
+        // SAFETY: the event is a disconnect.
+        let body = unsafe { event.body.disconnected };
+        // SAFETY: `current` holds the text, which ends with a zero.
+        let whole = unsafe { std::ffi::CStr::from_ptr(body.whole_text) };
+        assert!(whole.count_bytes() > body.text.len());
+        assert_eq!(whole.to_str().unwrap(), reason.to_string());
     }
 }

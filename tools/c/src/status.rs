@@ -39,7 +39,7 @@ pub const GAVEL_ERROR_INTERNAL: gavel_status = -10;
 pub const GAVEL_ERROR_UNANSWERED: gavel_status = -11;
 
 /// The size of an error's text, with its terminating zero. A longer text is cut.
-const ERROR_BYTES: usize = 512;
+pub(crate) const ERROR_BYTES: usize = 1_024;
 
 thread_local! {
     static LAST_ERROR: Cell<[c_char; ERROR_BYTES]> = const { Cell::new([0; ERROR_BYTES]) };

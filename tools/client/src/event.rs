@@ -151,16 +151,21 @@ pub enum DisconnectReason {
     Protocol(&'static str),
     /// The node's certificate is not among those that the client trusts.
     #[error(
-        "the node has the fingerprint {0}, which is not the venue's. If the venue has announced \
-         it, add it to the file KEY.venue beside the key, or to the client's settings"
+        "the node has the fingerprint {shown}, which is not the venue's: {trusted}. If the venue \
+         has announced the new one, add it there"
     )]
-    OtherVenue(VenueFingerprint),
+    OtherVenue {
+        shown: VenueFingerprint,
+        /// The trusted fingerprints and where they are set, for people.
+        trusted: &'static str,
+    },
     /// The first venue's fingerprint cannot be remembered beside the key. Fatal.
-    #[error(
-        "the file KEY.venue cannot be made beside the key. Check that {0} is the venue's \
-         fingerprint, and write it into that file, or into the client's settings"
-    )]
-    VenueNotStored(VenueFingerprint),
+    #[error("{cause}. Check that {shown} is the venue's fingerprint, and give it to the client")]
+    VenueNotStored {
+        shown: VenueFingerprint,
+        /// The file and what is wrong with it, for people.
+        cause: &'static str,
+    },
     /// The node has answered the handshake in plain text.
     #[error("the node has no room, or no TLS: before release 0.6.0, ask the client for plain text")]
     NoTls,
@@ -183,7 +188,7 @@ impl DisconnectReason {
             Self::NegotiationRejected(_)
             | Self::EstablishmentRejected(_)
             | Self::SessionExpired
-            | Self::VenueNotStored(_)
+            | Self::VenueNotStored { .. }
             | Self::Protocol(_) => true,
             _ => false,
         }

@@ -46,7 +46,8 @@ impl Key {
     }
 
     /// Reads a key file, whatever encoding and line ends an editor has saved it with. A client
-    /// with this key [remembers its venue](crate::Trust) beside that file.
+    /// with this key [remembers its venue](crate::Trust) beside that file. If it is a pipe, the
+    /// client must be [given the venue's fingerprint](crate::Client::trust) to use TLS.
     ///
     /// # Errors
     /// If the file cannot be read or does not hold exactly one key. The error names the line and
@@ -55,8 +56,7 @@ impl Key {
         let text = Zeroizing::new(gavel_text::read(path)?);
         let file = path.display().to_string();
         let key = Self::parse(&text).map_err(|why| gavel_text::Error::Text { file, why })?;
-        // A pipe has no place beside it.
-        Ok(Self(key.0, std::path::absolute(path).ok().filter(|it| it.is_file())))
+        Ok(Self(key.0, Some(std::path::absolute(path).unwrap_or_else(|_| path.into()))))
     }
 
     /// The file that the key was read from.

@@ -9,7 +9,7 @@ pub struct TlsArgs {
     /// Use no TLS. From another host, the key must be allowed plain text.
     #[arg(long, conflicts_with_all = ["tls", "fingerprint"])]
     pub plaintext: bool,
-    /// Use TLS on loopback too.
+    /// Use TLS on loopback too, as --fingerprint does.
     #[arg(long)]
     pub tls: bool,
     /// The venue's fingerprint, as `gavel status` shows it. By default it is that in the file
@@ -46,7 +46,19 @@ impl TlsArgs {
         match self {
             Self { plaintext: true, .. } => Encryption::Plaintext,
             Self { tls: true, .. } => Encryption::Always,
+            _ if !self.fingerprint.is_empty() => Encryption::Always,
             _ => Encryption::BeyondLoopback,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fingerprint_is_checked_on_loopback_too() {
+        let given = TlsArgs { fingerprint: vec![VenueFingerprint([1; 32])], ..TlsArgs::default() };
+        assert_eq!(given.encryption(), Encryption::Always);
     }
 }

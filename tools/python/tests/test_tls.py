@@ -286,6 +286,19 @@ def test_every_address_but_loopback_gets_tls_unasked() -> None:
         assert first_bytes(peer, key=key, encryption=PLAINTEXT)[2] == b"\0"
 
 
+def test_a_given_fingerprint_is_checked_on_loopback_too() -> None:
+    assert first_bytes("127.0.0.1", fingerprints=OTHER)[2][:1] == b"\x16"
+
+
+def test_a_venue_that_is_added_to_the_file_is_trusted_without_a_restart(tmp_path: Path) -> None:
+    (tmp_path / "key").write_text(OTHER)
+    trust = Trust((), gavel.Key.read(tmp_path / "key"))
+    trust.remember(bytes(32))
+    assert not trust.accepts(bytes.fromhex(OTHER))
+    (tmp_path / "key.venue").write_text(OTHER)
+    assert trust.accepts(bytes.fromhex(OTHER))
+
+
 def test_only_x25519_is_offered_whatever_the_host_prefers() -> None:
     # The extension supported_groups, its two lengths, and the group.
     assert bytes.fromhex("000a 0004 0002 001d") in first_bytes("192.0.2.1")[2]

@@ -466,8 +466,12 @@ void tls(const Arguments &args) {
 
     config.fingerprints = other.c_str();
     Client deceived(config);
-    const std::string reason = expect(deceived, GAVEL_EVENT_DISCONNECTED)->body.disconnected.text;
+    const auto gone = expect(deceived, GAVEL_EVENT_DISCONNECTED)->body.disconnected;
+    const std::string reason = gone.whole_text;
+    CHECK(reason.find(gone.text) == 0);
     CHECK(reason.find(venue + ", which is not the venue's") != std::string::npos);
+    CHECK(reason.find(other) != std::string::npos);
+    CHECK(reason.find("add it there") != std::string::npos);
     // The header of release 0.5.0 lacks the field, so the library trusts the first venue.
     config.size = offsetof(gavel_config, fingerprints);
     config.api_version = 1;

@@ -23,9 +23,10 @@ class Encryption(Enum):
     ALWAYS = auto()  # with loopback too, as at the end of a tunnel
     PLAINTEXT = auto()  # never; from another host, the operator must have allowed the key that
 
-    def applies_to(self, ip_address: str) -> bool:
-        if self is not Encryption.BEYOND_LOOPBACK:
-            return self is Encryption.ALWAYS
+    def applies_to(self, ip_address: str, *, is_pinned: bool) -> bool:
+        """A client that is given fingerprints checks them on loopback too."""
+        if is_pinned or self is not Encryption.BEYOND_LOOPBACK:
+            return self is not Encryption.PLAINTEXT
         try:
             address = ipaddress.ip_address(ip_address)
         except ValueError:
@@ -53,6 +54,10 @@ class Trust:
                 self._venues = _read(self.file)
 
     def accepts(self, venue: bytes) -> bool:
+        if self.file and self._venues is not None and venue not in self._venues:
+            # A firm adds a venue's next identity while its clients run.
+            with contextlib.suppress(OSError, ValueError):
+                self._venues = _read(self.file)
         return self._venues is None or venue in self._venues
 
     def __str__(self) -> str:

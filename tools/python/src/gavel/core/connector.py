@@ -130,7 +130,8 @@ class Connector(Machine):
 
     def _greet(self, connection: _Connection, peer: Address) -> None:
         """Sends the first byte, which tells the node whether its Challenge goes into TLS."""
-        if self._options.encryption.applies_to(peer.host):
+        encryption = self._options.encryption
+        if encryption.applies_to(peer.host, is_pinned=bool(self._options.fingerprints)):
             connection.tls = Tls(self._trust)
             self._send(connection, b"")
         elif self._options.key:
