@@ -1,17 +1,16 @@
 //! Authentication, roles, and the checks that keep other web sites out.
 //!
 //! Inputs -> outputs: request headers and a client certificate's name -> a [`User`] or a refusal.
-//! Invariants: without configured users only root and the node's user are admins, and a caller
-//! without a token must address a loopback host (against DNS rebinding); a request from another
-//! origin is never served (against CSRF).
+//! Invariants: only root and the node's user are admins without credentials: on the Unix socket,
+//! and without configured users at the port, if they address a loopback host (against DNS
+//! rebinding). A request from another origin is never served (against CSRF).
 //! Not here: reading token files (the node), verifying certificates (tls.rs).
 
 use axum::http::HeaderMap;
 use base64::Engine;
 pub use gavel_api::is_loopback;
-use gavel_api::local_caller::is_forwarded;
 use gavel_api::tls::{ClientChain, ServerTls};
-use gavel_api::{Problem, sha256_hex};
+use gavel_api::{Problem, is_forwarded, sha256_hex};
 use std::net::SocketAddr;
 
 /// The code of the refusal of a *guest*: a caller on this host who has no rights of their own, and
@@ -111,22 +110,32 @@ impl User {
 }
 
 /// The other end of a connection.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Remote {
-    pub(crate) address: SocketAddr,
+    /// `None` on the Unix socket.
+    pub(crate) address: Option<SocketAddr>,
     pub(crate) chain: ClientChain,
     /// The id of the user of this host who has made the connection, if that is known.
     pub(crate) local_user: Option<u32>,
 }
 
+impl std::fmt::Display for Remote {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.address {
+            Some(address) => address.fmt(f),
+            None => f.write_str(gavel_api::SOCKET_FILE),
+        }
+    }
+}
+
 /// The access rules of a node.
 #[derive(Debug, Default)]
 pub struct Access {
-    /// Those of `admin.users`. If there is one, every caller needs credentials.
+    /// Those of `admin.users`. If there is one, every caller at the port needs credentials.
     pub users: Vec<User>,
     /// Those of `--token-dir`. They take no right from `local_admins`.
     pub token_dir_users: Vec<User>,
-    /// The ids of the users of this host who are admins while `users` is empty.
+    /// The ids of the users of this host who are admins without credentials.
     pub local_admins: Vec<u32>,
     /// Health probes give their bare status without credentials.
     pub open_probes: bool,
@@ -141,11 +150,10 @@ impl Access {
         remote: &Remote,
     ) -> Result<User, Problem> {
         let digest = token(headers).map(|token| sha256_hex(token.as_bytes()));
-        if self.users.is_empty() {
-            let by_host = self.authenticate_by_host(headers, remote);
-            if by_host.is_ok() || digest.is_none() || self.token_dir_users.is_empty() {
-                return by_host;
-            }
+        let has_users = !self.users.is_empty() || !self.token_dir_users.is_empty();
+        let goes_by_host = self.users.is_empty() || remote.address.is_none();
+        if goes_by_host && !(has_users && digest.is_some()) {
+            return self.authenticate_by_host(headers, remote);
         }
         let tls = self.tls.as_ref().filter(|_| digest.is_none());
         let certified = tls.filter(|_| !remote.chain.is_empty());
@@ -160,7 +168,8 @@ impl Access {
             };
             let detail = format!(
                 "{cause}Send a user's token (Authorization: Bearer, or gavel --token-file) or \
-                 client certificate. In a browser the token is the password."
+                 client certificate. In a browser the token is the password. On the node's host, \
+                 root can give --admin the data directory instead."
             );
             Problem::new(401, "unauthenticated", detail)
         })
@@ -170,7 +179,8 @@ impl Access {
     fn authenticate_by_host(&self, headers: &HeaderMap, remote: &Remote) -> Result<User, Problem> {
         // A browser always sends Host; HTTP/1.0 health checks do not.
         let names_loopback = header(headers, "host").is_none_or(is_loopback);
-        if !names_loopback || !remote.address.ip().to_canonical().is_loopback() {
+        if remote.address.is_some_and(|it| !names_loopback || !it.ip().to_canonical().is_loopback())
+        {
             let detail = "Without admin.users the node must be addressed as localhost or by a \
                           loopback address.";
             return Err(Problem::new(403, "foreign_host", detail));
@@ -236,8 +246,7 @@ mod tests {
     use super::*;
 
     fn local(local_user: Option<u32>) -> Remote {
-        let address = "127.0.0.1:1".parse().unwrap();
-        Remote { address, chain: ClientChain::default(), local_user }
+        Remote { address: "127.0.0.1:1".parse().ok(), local_user, ..Remote::default() }
     }
 
     #[test]
@@ -251,7 +260,8 @@ mod tests {
             user.map_or_else(|problem| problem.code.to_string(), |user| user.name)
         };
         assert_eq!(who(&access, Some(0), None), "local");
-        assert_eq!(who(&access, Some(0), Some("wrong")), "local");
+        assert_eq!(who(&access, Some(0), Some("secret")), "viewer");
+        assert_eq!(who(&access, Some(0), Some("wrong")), "unauthenticated");
         assert_eq!(who(&access, Some(7), None), GUEST);
         assert_eq!(who(&access, None, None), GUEST);
         assert_eq!(who(&access, Some(7), Some("secret")), "viewer");
@@ -266,7 +276,7 @@ mod tests {
         let mut headers = HeaderMap::new();
         headers.insert("host", "localhost:8080".parse().unwrap());
         let from = |address: &str| {
-            let remote = Remote { address: address.parse().unwrap(), ..local(Some(0)) };
+            let remote = Remote { address: address.parse().ok(), ..local(Some(0)) };
             let access = Access { local_admins: vec![0], ..Access::default() };
             access.authenticate(&headers, &remote).is_ok()
         };

@@ -1,6 +1,6 @@
 //! The HTTP handlers' shared state. Applies the headers Idempotency-Key and If-Match to changes.
 
-use crate::access_control::Role;
+use crate::access_control::{Remote, Role};
 use crate::authenticated_request::{Call, Reply};
 use crate::change_pipeline::{Begin, Changes, Outcome, Parse, Until};
 use crate::fix_logon_tickets::Tickets;
@@ -91,7 +91,7 @@ impl Api {
     }
 
     /// Counts and reports a request if its reply refuses the caller's credentials or role.
-    pub(crate) fn note_denial(&self, route: &str, caller: SocketAddr, reply: &Reply) {
+    pub(crate) fn note_denial(&self, route: &str, caller: &Remote, reply: &Reply) {
         let Some(kind) = [401, 403].iter().position(|it| *it == reply.status) else { return };
         self.denied[kind].fetch_add(1, Relaxed);
         let Some(rest) = lock(&self.denials).count(Instant::now()) else { return };

@@ -83,10 +83,13 @@ pub enum Tables {
     Symbols,
 }
 
-/// The node behind the API. Every method but `access` and `report_denial` may block.
+/// The node behind the API. Every method but `access`, `local_user` and `report_denial` may block.
 pub trait Node: Send + Sync {
     /// The users and certificates in force.
     fn access(&self) -> Arc<access_control::Access>;
+
+    /// The id of the user of this host who has made this TCP connection, if that is known.
+    fn local_user(&self, accepted: std::os::fd::BorrowedFd<'_>) -> Option<u32>;
 
     /// Tells the node's event log of a request that was refused for its credentials or its role.
     fn report_denial(&self, what: &str);

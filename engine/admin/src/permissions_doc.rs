@@ -1,10 +1,10 @@
-//! Writes the admin API's rows of "Who may do what" in the manual, from the table of routes.
+//! Writes the admin API's rows of "Roles" in the manual, from the table of routes.
 
 use crate::access_control::{Role, User};
 use crate::route_definition::{Handler, Route};
 use crate::route_table::ROUTES;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/concepts/security.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/access.md");
 const WHO: &str = "| a [user of the admin API](../reference/admin-api.md#access) |";
 
 /// The manual's text for the changes that need the role `admin`, although their routes need less.
@@ -57,5 +57,5 @@ fn the_manual_gives_each_role_the_rights_that_its_routes_do() {
         return std::fs::write(PAGE, current).unwrap();
     }
     let rewrite = "GAVEL_GOLDEN=write cargo test -p gavel-admin permissions_doc";
-    assert!(page == current, "docs/concepts/security.md is stale. Write it again: {rewrite}");
+    assert!(page == current, "docs/reference/access.md is stale. Write it again: {rewrite}");
 }

@@ -18,24 +18,23 @@ use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::{HeaderMap, Method};
 use axum::routing::{MethodFilter, on};
 use gavel_api::client::{PROOF_HEADER, REHEARSAL_HEADER, TERM_HEADER};
-use gavel_api::local_caller::{self, LOOKUPS_MAX};
 use gavel_api::model::{Change, TRANSFERS_ROUTE};
-use gavel_api::tls::{ClientChain, Stream};
+use gavel_api::tls::Stream;
 use gavel_api::{Problem, lock};
 use hyper::body::Body;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use std::io;
-use std::net::SocketAddr;
+use std::os::fd::AsFd;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, UnixListener};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-/// Most open connections.
+/// Most open connections of the port, and of the socket.
 const CONNECTIONS_MAX: usize = 128;
 /// Most bytes of a request's line and headers.
 const HEAD_BYTES_MAX: usize = 64 << 10;
@@ -54,39 +53,93 @@ struct Connection {
 /// When a connection last carried an authenticated request.
 type LastUsed = Arc<Mutex<Option<Instant>>>;
 
-/// Serves until the process ends. The threads inherit the caller's CPU affinity.
+/// Serves a port and a Unix socket until the process ends. The threads inherit the caller's CPU affinity.
 ///
 /// # Errors
 /// If the system refuses a thread or a file descriptor.
 pub fn serve(
     listener: std::net::TcpListener,
+    socket: Option<std::os::unix::net::UnixListener>,
     node: Arc<dyn Node>,
     changes: Arc<Changes>,
 ) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(3 * READERS_MAX + 3 + 3 * STOPS_MAX + LOOKUPS_MAX)
+        .max_blocking_threads(3 * READERS_MAX + 3 + 3 * STOPS_MAX)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
-    listener.set_nonblocking(true)?;
-    let listener = runtime.block_on(async { TcpListener::from_std(listener) })?;
     let api = Arc::new(Api::new(node, changes));
+    let router = router(&api);
+    let context = runtime.enter();
+    if let Some(socket) = socket {
+        socket.set_nonblocking(true)?;
+        tokio::spawn(accept_on_socket(UnixListener::from_std(socket)?, router.clone()));
+    }
+    listener.set_nonblocking(true)?;
+    let listener = TcpListener::from_std(listener)?;
+    drop(context);
     // Tokio panics if it cannot start its first pool thread. Start it now, not during trading.
     drop(runtime.spawn_blocking(|| ()));
     let thread = std::thread::Builder::new().name("gavel-admin".into());
-    thread.spawn(move || runtime.block_on(accept(listener, api)))?;
+    thread.spawn(move || runtime.block_on(accept_on_port(listener, api, router)))?;
     Ok(())
 }
 
-async fn accept(listener: TcpListener, api: Arc<Api>) {
-    let router = router(&api);
-    let mut open: Vec<(JoinHandle<_>, LastUsed)> = Vec::new();
+async fn accept_on_port(listener: TcpListener, api: Arc<Api>, router: Router) {
+    let mut open = OpenConnections::default();
     loop {
         let Ok((stream, address)) = listener.accept().await else {
             tokio::time::sleep(ACCEPT_RETRY).await;
             continue;
         };
+        let api = Arc::clone(&api);
+        let router = router.clone();
+        let serve = async move |last_used| {
+            stream.set_nodelay(true)?;
+            let local_user = api.node.local_user(stream.as_fd());
+            let mut remote = Remote { address: Some(address), local_user, ..Remote::default() };
+            let Some(handshake) = api.node.access().tls.as_ref().map(|it| it.handshake(&[])) else {
+                return serve_http(Box::new(stream), Connection { remote, last_used }, router)
+                    .await;
+            };
+            let stream = timeout(READ_TIMEOUT, handshake.acceptor().accept(stream)).await?;
+            let stream = stream.inspect_err(|error| api.note_failed_handshake(address, error))?;
+            remote.chain = handshake.chain(stream.get_ref().1);
+            serve_http(Box::new(stream), Connection { remote, last_used }, router).await
+        };
+        open.spawn(serve).await;
+    }
+}
+
+async fn accept_on_socket(listener: UnixListener, router: Router) {
+    let mut open = OpenConnections::default();
+    loop {
+        let Ok((stream, _)) = listener.accept().await else {
+            tokio::time::sleep(ACCEPT_RETRY).await;
+            continue;
+        };
+        let local_user = stream.peer_cred().ok().map(|it| it.uid());
+        let remote = Remote { local_user, ..Remote::default() };
+        let router = router.clone();
+        open.spawn(|last_used| {
+            serve_http(Box::new(stream), Connection { remote, last_used }, router)
+        })
+        .await;
+    }
+}
+
+/// The tasks of one listener's connections.
+#[derive(Default)]
+struct OpenConnections(Vec<(JoinHandle<io::Result<()>>, LastUsed)>);
+
+impl OpenConnections {
+    /// Starts a connection's task. At [`CONNECTIONS_MAX`], it evicts another.
+    async fn spawn<F>(&mut self, serve: impl FnOnce(LastUsed) -> F)
+    where
+        F: Future<Output = io::Result<()>> + Send + 'static,
+    {
+        let Self(open) = self;
         open.retain(|(task, _)| !task.is_finished());
         if open.len() == CONNECTIONS_MAX {
             // Half of the slots stay available to connections that have not sent a request yet.
@@ -98,41 +151,18 @@ async fn accept(listener: TcpListener, api: Arc<Api>) {
             }
         }
         let used = LastUsed::default();
-        let served = connect(stream, address, Arc::clone(&used), Arc::clone(&api), router.clone());
-        open.push((tokio::spawn(served), used));
+        open.push((tokio::spawn(serve(Arc::clone(&used))), used));
         // Lets an evicted connection close before the next one is accepted.
         tokio::task::yield_now().await;
     }
 }
 
-async fn connect(
-    stream: TcpStream,
-    address: SocketAddr,
-    last_used: LastUsed,
-    api: Arc<Api>,
+async fn serve_http(
+    stream: Box<dyn Stream>,
+    connection: Connection,
     router: Router,
 ) -> io::Result<()> {
-    stream.set_nodelay(true)?;
-    // No reload removes the last user, so a connection that skips the lookup never needs it.
-    let local_user = if api.node.access().users.is_empty() {
-        // A connection that sends nothing costs no lookup.
-        timeout(READ_TIMEOUT, stream.readable()).await??;
-        local_caller::user_of(&stream).await
-    } else {
-        None
-    };
-    let (stream, chain): (Box<dyn Stream>, _) = match &api.node.access().tls {
-        None => (Box::new(stream), ClientChain::default()),
-        Some(server) => {
-            let handshake = server.handshake(&[]);
-            let stream = timeout(READ_TIMEOUT, handshake.acceptor().accept(stream)).await?;
-            let stream = stream.inspect_err(|error| api.note_failed_handshake(address, error))?;
-            let chain = handshake.chain(stream.get_ref().1);
-            (Box::new(stream), chain)
-        }
-    };
-    let remote = Remote { address, chain, local_user };
-    let connection = Arc::new(Connection { remote, last_used });
+    let connection = Arc::new(connection);
     let router = TowerToHyperService::new(router);
     let service = service_fn(move |mut request: Request<hyper::body::Incoming>| {
         request.extensions_mut().insert(Arc::clone(&connection));
@@ -162,11 +192,10 @@ fn router(api: &Arc<Api>) -> Router {
         let api = Arc::clone(api);
         let handler = move |mut request: Request| async move {
             let connection: Arc<Connection> =
-                request.extensions_mut().remove().expect("`connect` has put it there");
-            let caller = connection.remote.address;
-            let reply = handle(Arc::clone(&api), (route, connection), request).await;
+                request.extensions_mut().remove().expect("`serve_http` has put it there");
+            let reply = handle(Arc::clone(&api), (route, Arc::clone(&connection)), request).await;
             let reply = reply.unwrap_or_else(Reply::from);
-            api.note_denial(route.request, caller, &reply);
+            api.note_denial(route.request, &connection.remote, &reply);
             reply.into_response()
         };
         router = router.route(path, on(method, handler));
@@ -299,7 +328,7 @@ async fn read(
     let call = Call {
         request: format!("{} {}", head.method, head.uri.path()),
         user,
-        source: connection.remote.address.to_string(),
+        source: connection.remote.to_string(),
         parameter: parameters.iter().map(|(_, value)| value).collect(),
         query: query.into_owned().collect(),
         headers: head.headers,

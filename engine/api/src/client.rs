@@ -4,15 +4,16 @@
 //! Limits: [`RESPONSE_BYTES_MAX`]. Each request has a connection of its own, except in
 //! failover_client.rs.
 
-use crate::lock;
 use crate::problem_details::Problem;
 use crate::tls::{self, Identity, Stream};
+use crate::{SOCKET_FILE, URL_FILE, lock, unix_socket};
 use http::request::Builder;
 use http::{HeaderMap, HeaderValue, Method, Request, Uri};
 use http_body_util::{BodyExt, Limited};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
 use serde_json::Value;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -45,6 +46,9 @@ pub const PROOF_HEADER: &str = "gavel-history-proof";
 pub const REHEARSAL_HEADER: &str = "gavel-rehearsal";
 /// The code with which a node refuses a caller that has seen a term of a newer history.
 pub const OLDER_HISTORY: &str = "older_history";
+
+/// How the URL of a Unix socket begins.
+const UNIX: &str = "unix:";
 
 /// Most connections to one node that are kept for later reads.
 const KEPT_MAX: usize = 8;
@@ -219,6 +223,8 @@ pub struct Client {
     /// Longest time for one request.
     pub timeout: Duration,
     url: String,
+    /// The data directory whose socket is used in place of `host` and `port`.
+    directory: Option<PathBuf>,
     host: String,
     port: u16,
     token: Option<String>,
@@ -231,13 +237,14 @@ pub struct Client {
 }
 
 impl Client {
-    /// `url` is `http://HOST:PORT`, `https://HOST:PORT` or `HOST:PORT`; the last uses TLS if
-    /// `credentials` has a CA certificate.
+    /// `url` is `http://HOST:PORT`, `https://HOST:PORT`, `HOST:PORT`, which uses TLS if
+    /// `credentials` has a CA certificate, or what [`url_of`] gives for a data directory.
     ///
     /// # Errors
     /// If the URL or the credentials cannot be used.
     pub fn new(url: &str, credentials: &Credentials) -> Result<Self, Error> {
-        let uri: Uri = url.trim().parse()?;
+        let directory = url.strip_prefix(UNIX).and_then(|it| Path::new(it).parent());
+        let uri: Uri = if directory.is_some() { "http://localhost" } else { url.trim() }.parse()?;
         let host = uri.host().ok_or("it names no host")?.to_owned();
         let (tls, port) = match (uri.scheme_str(), &credentials.ca_pem) {
             (Some("http"), _) | (None, None) => (None, 80),
@@ -255,6 +262,7 @@ impl Client {
         Ok(Self {
             timeout: Duration::from_secs(60),
             url: url.trim().into(),
+            directory: directory.map(Into::into),
             host,
             port: uri.port_u16().unwrap_or(if uri.scheme().is_some() { port } else { 8080 }),
             token: credentials.token.as_ref().or(loopback_token).cloned(),
@@ -363,17 +371,39 @@ impl Client {
     }
 
     async fn connect(&self) -> Result<SendRequest<String>, Error> {
-        let host = self.host.trim_matches(['[', ']']);
-        let stream = tokio::net::TcpStream::connect((host, self.port)).await?;
-        stream.set_nodelay(true)?;
-        let stream: Box<dyn Stream> = match &self.tls {
-            None => Box::new(stream),
-            Some(tls) => Box::new(tls.connect(host.to_owned().try_into()?, stream).await?),
-        };
-        let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+        let (sender, connection) = http1::handshake(TokioIo::new(self.open().await?)).await?;
         tokio::spawn(connection);
         Ok(sender)
     }
+
+    async fn open(&self) -> Result<Box<dyn Stream>, Error> {
+        if let Some(directory) = &self.directory {
+            let stream = unix_socket::connect(directory, SOCKET_FILE)?;
+            stream.set_nonblocking(true)?;
+            return Ok(Box::new(tokio::net::UnixStream::from_std(stream)?));
+        }
+        let host = self.host.trim_matches(['[', ']']);
+        let stream = tokio::net::TcpStream::connect((host, self.port)).await?;
+        stream.set_nodelay(true)?;
+        Ok(match &self.tls {
+            None => Box::new(stream),
+            Some(tls) => Box::new(tls.connect(host.to_owned().try_into()?, stream).await?),
+        })
+    }
+}
+
+/// The URL of the node that runs on a data directory: its socket, unless the caller presents
+/// credentials of its own or the node has none.
+///
+/// # Errors
+/// If no node with an admin API has run there.
+pub fn url_of(directory: &Path, credentials: &Credentials) -> Result<String, Error> {
+    let socket = directory.join(SOCKET_FILE);
+    if credentials.token.is_none() && credentials.identity.is_none() && socket.exists() {
+        return Ok(format!("{UNIX}{}", socket.display()));
+    }
+    let url = gavel_text::read(&directory.join(URL_FILE)).map_err(|why| why.to_string())?;
+    Ok(url.trim().into())
 }
 
 async fn ask(

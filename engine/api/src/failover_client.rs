@@ -12,9 +12,9 @@ mod newest_history;
 
 pub use newest_history::GRACE;
 
-use crate::client::{Client, Credentials, OLDER_HISTORY, SeenTerm};
+use crate::client::{Client, Credentials, OLDER_HISTORY, SeenTerm, url_of};
 use crate::model::Probe;
-use crate::{Problem, URL_FILE, lock};
+use crate::{Problem, lock};
 use member_discovery::{Members, Membership};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -319,13 +319,8 @@ impl Nodes {
         if is_withdrawn {
             return Err("that address is no longer in use".into());
         }
-        let url = match is_directory(&name) {
-            true => {
-                gavel_text::read(&Path::new(&name).join(URL_FILE)).map_err(|why| why.to_string())?
-            }
-            false => name,
-        };
         let Known { credentials, members } = &mut *lock(&self.known);
+        let url = if is_directory(&name) { url_of(Path::new(&name), credentials)? } else { name };
         let kept = &mut members.places[place].client;
         if let Some(client) = kept.as_ref().filter(|it| it.url() == url.trim()) {
             return Ok(Arc::clone(client));

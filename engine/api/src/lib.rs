@@ -13,7 +13,6 @@ mod document_macro;
 pub mod client;
 pub mod failover_client;
 pub mod histogram;
-pub mod local_caller;
 mod lock_time_and_hash_functions;
 pub mod model;
 mod problem_details;
@@ -21,9 +20,12 @@ mod prometheus;
 mod refusal_log_limit;
 mod shell_word;
 pub mod tls;
+pub mod unix_socket;
 pub mod venue_setting_macros;
 
-pub use lock_time_and_hash_functions::{is_loopback, lock, sha256_hex, to_json, unix_seconds};
+pub use lock_time_and_hash_functions::{
+    is_forwarded, is_loopback, lock, sha256_hex, to_json, unix_seconds,
+};
 pub use problem_details::Problem;
 pub use prometheus::Text;
 pub use refusal_log_limit::Refusals;
@@ -36,3 +38,5 @@ pub const CSV: &str = "text/csv";
 
 /// The file in a data directory that holds the URL of its node's admin API.
 pub const URL_FILE: &str = "admin.url";
+/// The Unix socket in a data directory on which its node serves the admin API too.
+pub const SOCKET_FILE: &str = "admin.sock";

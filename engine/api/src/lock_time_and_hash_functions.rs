@@ -38,3 +38,11 @@ pub fn is_loopback(authority: &str) -> bool {
             || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
     })
 }
+
+/// True if a proxy says that it has made the request for another caller.
+#[must_use]
+pub fn is_forwarded(headers: &http::HeaderMap) -> bool {
+    headers.keys().map(http::HeaderName::as_str).any(|name| {
+        matches!(name, "forwarded" | "via" | "x-real-ip") || name.starts_with("x-forwarded-")
+    })
+}

@@ -91,6 +91,12 @@ pub trait Ingress {
         Origin::LOOPBACK
     }
 
+    /// True if the client runs on this host, as a user who needs no key in a venue without keys.
+    /// It may make system calls.
+    fn is_trusted(&mut self, conn: ConnId) -> bool {
+        self.origin(conn).is_local
+    }
+
     /// True if [`Ingress::take_news`] has something to take. It reads only links of the control
     /// plane, so it need not be asked in every turn.
     fn has_news(&self) -> bool {

@@ -145,14 +145,14 @@ mod tests {
             ("use leases", Call::Revoke(LeaseId::default())),
             ("compact", Call::Compact(Default::default())),
         ];
-        let page = include_str!("../../../docs/concepts/security.md");
+        let page = include_str!("../../../docs/reference/access.md");
         for name in ["viewer", "reader", "writer", "admin"] {
             let role = Role::named(name, &[]);
             let allowed = calls.iter().filter(|(_, call)| role.allows(call, &|_| Vec::new()));
             let allowed: Vec<_> = allowed.map(|(words, _)| *words).collect();
             let may = if role.is_admin { "make every call".into() } else { allowed.join("; ") };
             let row = format!("| `{name}` | {may} |");
-            assert!(page.contains(&row), "docs/concepts/security.md lacks the row {row}");
+            assert!(page.contains(&row), "docs/reference/access.md lacks the row {row}");
         }
     }
 

@@ -30,6 +30,7 @@ mod provided_buffers;
 pub mod resource_limits;
 pub mod service_user;
 pub mod signals;
+pub mod socket_owner;
 mod socket_poller;
 pub mod storage;
 pub mod tcp_listener_probe;

@@ -31,11 +31,26 @@ pub fn assume(config: &Path) -> io::Result<()> {
     become_user(user, &users.unwrap_or_default(), &groups.unwrap_or_default())
 }
 
+/// The id of the user with this name or id.
+#[must_use]
+pub fn id_of(user: &str) -> Option<u32> {
+    let named = || ids(user, &std::fs::read_to_string("/etc/passwd").ok()?);
+    user.parse().ok().or_else(|| Some(named()?.0))
+}
+
+/// The ids of a user and of its group, from the text of /etc/passwd.
+fn ids(name: &str, users: &str) -> Option<(u32, u32)> {
+    let own = users.lines().find(|line| line.split(':').next() == Some(name))?;
+    id(own, 2).zip(id(own, 3))
+}
+
+fn id(line: &str, field: usize) -> Option<u32> {
+    line.split(':').nth(field)?.parse().ok()
+}
+
 /// Switches the calling thread to the named user. Does nothing if there is no such user.
 fn become_user(name: &str, users: &str, groups: &str) -> io::Result<()> {
-    let id = |line: &str, field| line.split(':').nth(field)?.parse().ok();
-    let own = users.lines().find(|line| line.split(':').next() == Some(name));
-    let Some((user, group)) = own.and_then(|it| id(it, 2).zip(id(it, 3))) else { return Ok(()) };
+    let Some((user, group)) = ids(name, users) else { return Ok(()) };
     let is_member =
         |line: &&str| line.rsplit(':').take(1).any(|it| it.split(',').any(|it| it == name));
     let others = groups.lines().filter(is_member).filter_map(|line| id(line, 2));

@@ -81,7 +81,12 @@ impl Admitted {
             }
             RefusedLogon::NoKey(address) => {
                 let fix = Port::Orders.how_to_get_credentials();
-                return format!("a logon from {address} is refused: other hosts need a key. {fix}");
+                let who = if address.is_loopback() {
+                    "users other than root and the node's (see gaveld --trusted-user)"
+                } else {
+                    "other hosts"
+                };
+                return format!("a logon from {address} is refused: {who} need a key. {fix}");
             }
             RefusedLogon::UnwantedKey(address) => {
                 return format!("a logon from {address} is refused: the venue takes no keys");
@@ -140,7 +145,7 @@ pub fn log_refusal(refusals: &mut Refusals, why: impl FnOnce() -> String) {
 mod tests {
     #[test]
     fn the_manual_gives_each_role_of_a_key_the_rights_that_it_has() {
-        let page = include_str!("../../../docs/concepts/security.md");
+        let page = include_str!("../../../docs/reference/access.md");
         for name in ["read", "trade", "admin", "gateway"] {
             let (role, is_gateway) = gavel_config::parse_role(name).unwrap();
             let rights = [
@@ -151,7 +156,7 @@ mod tests {
             ];
             let may: Vec<_> = rights.iter().filter(|it| it.0).map(|it| it.1).collect();
             let row = format!("| `{name}` | {} |", may.join("; "));
-            assert!(page.contains(&row), "docs/concepts/security.md lacks the row {row}");
+            assert!(page.contains(&row), "docs/reference/access.md lacks the row {row}");
         }
     }
 }

@@ -235,8 +235,8 @@ impl<P: Ingress> Gateway<P> {
         let is_spare = self.ordinary >= self.ordinary_max && self.end_a_logon(false).is_none();
         self.ordinary += u32::from(!is_spare);
         let origin = self.handler.port.origin(id);
-        let needs_credentials =
-            self.limits.needs_credentials || !origin.is_local && !self.is_open_to_all;
+        let needs_credentials = self.limits.needs_credentials
+            || !self.is_open_to_all && !self.handler.port.is_trusted(id);
         let new = if is_spare { Acceptor::spare } else { Acceptor::new };
         let conn = self.conns.open(new(id, Limits { needs_credentials, ..self.limits }, now));
         let number = conn.number;

@@ -60,6 +60,8 @@ pub struct TlsEgress<E> {
     update_requests: UpdateRequests,
     scratch: Box<[u8]>,
     pub(crate) records_per_key: u64,
+    #[cfg(feature = "mutate")]
+    pub mutation: Option<crate::Mutation>,
 }
 
 impl<E> TlsEgress<E> {
@@ -72,7 +74,15 @@ impl<E> TlsEgress<E> {
             update_requests: requests,
             scratch: vec![0xA5; BATCH_SENDS_MAX * BATCHED_BYTES].into(),
             records_per_key: RECORDS_PER_KEY,
+            #[cfg(feature = "mutate")]
+            mutation: None,
         }
+    }
+
+    /// Updates each key after this many records.
+    #[cfg(feature = "mutate")]
+    pub fn limit_keys(&mut self, records_per_key: u64) {
+        self.records_per_key = records_per_key;
     }
 }
 
@@ -101,6 +111,10 @@ impl<E: Egress> TlsEgress<E> {
         let writing = &mut self.writings[slot_of(conn)];
         let (sealed, records) = writing.seal(bytes, &mut self.scratch, not_after);
         let sent = self.port.send(conn, records, not_after);
+        #[cfg(feature = "mutate")]
+        if sent == Sent::Full && self.mutation == Some(crate::Mutation::UnsentRecordCounted) {
+            return sent;
+        }
         let sent_bytes = if let Sent::Bytes(count) = sent { count } else { 0 };
         match (writing.on_sent(sealed, records, sent_bytes), sent) {
             (0, Sent::Bytes(_)) => Sent::Full,

@@ -193,7 +193,7 @@ impl Handshake {
 fn explain(error: Error) -> String {
     match error {
         Error::PeerIncompatible(what) => format!(
-            "the client must offer TLS 1.3 with TLS_AES_128_GCM_SHA256 and Ed25519 ({what:?})"
+            "the client must offer TLS 1.3 with TLS_AES_128_GCM_SHA256, X25519 and Ed25519 ({what:?})"
         ),
         Error::AlertReceived(alert) => format!(
             "the client has ended the handshake ({alert:?}); it may expect another fingerprint"

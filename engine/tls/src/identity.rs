@@ -6,6 +6,7 @@ use ring::digest::{SHA256, digest};
 use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256;
+use rustls::crypto::ring::kx_group::X25519;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::NoServerSessionStorage;
@@ -33,6 +34,8 @@ impl Identity {
         let generate = || -> Result<_, rcgen::Error> {
             let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ED25519)?;
             let mut fields = rcgen::CertificateParams::default();
+            // All certificates then have one length, on which the simulator's seeds depend.
+            fields.serial_number = Some(1.into());
             fields.distinguished_name.push(rcgen::DnType::CommonName, "Gavel venue");
             Ok(Zeroizing::new(fields.self_signed(&key)?.pem() + &key.serialize_pem()))
         };
@@ -78,7 +81,14 @@ impl Identity {
 )]
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     let cipher_suites = vec![TLS13_AES_128_GCM_SHA256];
-    Arc::new(CryptoProvider { cipher_suites, ..rustls::crypto::ring::default_provider() })
+    // Whatever the order here, rustls would ask for P-384 from each client that knows it. That
+    // costs a further round trip and milliseconds of CPU time.
+    let kx_groups = vec![X25519];
+    Arc::new(CryptoProvider {
+        cipher_suites,
+        kx_groups,
+        ..rustls::crypto::ring::default_provider()
+    })
 }
 
 #[cfg(test)]

@@ -110,6 +110,8 @@ pub struct TlsIngress<I> {
     /// The slots that have wasted their turn, and are read again in a later duty cycle.
     deferred: (Writer<usize>, Reader<usize>),
     update_requests: UpdateRequests,
+    #[cfg(feature = "mutate")]
+    pub mutation: Option<crate::Mutation>,
 }
 
 impl<I> TlsIngress<I> {
@@ -133,6 +135,8 @@ impl<I> TlsIngress<I> {
             handshakers: handshakers.into(),
             deferred: announced(ring(slots.next_power_of_two())),
             update_requests,
+            #[cfg(feature = "mutate")]
+            mutation: None,
         }
     }
 
@@ -170,6 +174,13 @@ impl<I: Ingress> TlsIngress<I> {
             }
             if let Some(input) = reading.input.as_mut().filter(|_| !is_stopped) {
                 match self.port.recv(conn, input.room()) {
+                    #[cfg(feature = "mutate")]
+                    Received::Bytes(count, _)
+                        if self.mutation == Some(crate::Mutation::HalfRecordHoldsPlace)
+                            && !input.unread.is_empty() =>
+                    {
+                        input.unread.end += count;
+                    }
                     Received::Bytes(count, arrived) => {
                         input.unread.end += count;
                         reading.arrived = arrived.max(reading.arrived);
@@ -394,6 +405,10 @@ impl<I: Ingress> Ingress for TlsIngress<I> {
             Stage::Ended(protocol) => protocol,
         };
         Origin { protocol, ..self.port.origin(conn) }
+    }
+
+    fn is_trusted(&mut self, conn: ConnId) -> bool {
+        self.port.is_trusted(conn)
     }
 
     fn has_news(&self) -> bool {

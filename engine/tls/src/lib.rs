@@ -13,7 +13,7 @@
 //! Invariants: the halves allocate nothing and do no public-key arithmetic. No byte of a record is
 //! passed on before its tag is checked. Plain bytes arrive with the read that completes their
 //! record, and no record is completed after the deadline of its send.
-//! Limits: one suite, AES-128-GCM; no tickets, resumption or early data; [`memory_bytes`].
+//! Limits: only AES-128-GCM and X25519; no tickets, resumption or early data; [`memory_bytes`].
 //! Not here: who may use plain text (the authenticator); time limits (the gateway); threads and
 //! files (gavel-node).
 //! Source: RFC 8446, sections 4.6.3, 5 and 7.
@@ -43,6 +43,16 @@ const OUTPUT_SLOTS: usize = 64;
 
 /// For each slot: the client has asked that the node update its key too.
 type UpdateRequests = Arc<[AtomicBool]>;
+
+/// A planted bug, to test the simulator's checkers.
+#[cfg(feature = "mutate")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mutation {
+    /// A record arrives with its first byte.
+    HalfRecordHoldsPlace,
+    /// A record that the transport has not taken uses up its number.
+    UnsentRecordCounted,
+}
 
 /// Wraps a transport with this many connection slots. There is one handshaker for each of `wakers`,
 /// which wakes its thread. Handshakes fail until `identity` is set.

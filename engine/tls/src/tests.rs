@@ -7,6 +7,8 @@ use gavel_contract::{
 };
 use gavel_types::{Nanos, Random};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
+use rustls::crypto::{CryptoProvider, SupportedKxGroup};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, ClientConnection, DigitallySignedStruct, Error, SignatureScheme};
 use std::cell::RefCell;
@@ -142,9 +144,15 @@ struct Client {
 }
 
 impl Client {
+    /// As OpenSSL does, it knows three groups, and sends a key share for the first.
     fn new(conn: ConnId) -> Self {
+        Self::offering(conn, vec![X25519, SECP256R1, SECP384R1])
+    }
+
+    fn offering(conn: ConnId, kx_groups: Vec<&'static dyn SupportedKxGroup>) -> Self {
         let trusting = Arc::<Trusting>::default();
-        let mut config = ClientConfig::builder_with_provider(identity::provider())
+        let provider = CryptoProvider { kx_groups, ..Arc::unwrap_or_clone(identity::provider()) };
+        let mut config = ClientConfig::builder_with_provider(provider.into())
             .with_protocol_versions(&[&rustls::version::TLS13])
             .unwrap()
             .dangerous()
@@ -467,4 +475,18 @@ fn a_failed_handshake_ends_the_connection_and_is_reported() {
         assert!(client.is_closed);
         assert_eq!(port.failures.len(), 1);
     }
+}
+
+#[test]
+fn a_client_that_knows_p384_gets_x25519_without_a_retry_and_cannot_insist_on_p384() {
+    let mut port = Port::new(1);
+    let mut usual = Client::new(FIRST);
+    port.exchange(&mut usual, 4_096);
+    assert_eq!(usual.tls.handshake_kind(), Some(rustls::HandshakeKind::Full));
+    let group = usual.tls.negotiated_key_exchange_group().unwrap();
+    assert_eq!(group.name(), X25519.name());
+    let mut slow = Client::offering(OTHER, vec![SECP384R1]);
+    port.arrive(OTHER, &slow.records(), Nanos(1));
+    port.read(&mut slow);
+    assert!(slow.is_closed && port.failures[0].cause.contains("X25519"));
 }

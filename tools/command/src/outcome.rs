@@ -49,8 +49,8 @@ fn in_the_way(reason: &DisconnectReason) -> Option<&'static str> {
         DisconnectReason::NegotiationRejected(NegotiationRejectCode::Credentials)
         | DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::Credentials) => Some(
             "the node requires an authorised key: give --key one that `gavel venue key show` lists \
-             (in plain text it must be allowed that; \
-             the node's event `logon_refused` has the cause)",
+             (in plain text it must be allowed that). A venue without keys takes only root and the \
+             node's user, on its own host. The node's event `logon_refused` has the cause",
         ),
         DisconnectReason::EstablishmentRejected(EstablishmentRejectCode::KeepaliveInterval) => {
             Some(

@@ -6,9 +6,10 @@
 
 use crate::admission::Refusal;
 use crate::gateway::Gateway;
-use gavel_api::{Text, is_loopback, local_caller, lock};
+use gavel_api::{Text, is_forwarded, is_loopback, lock};
 use gavel_config::{Exposure, Guards, Port};
 use gavel_fix::Status;
+use gavel_io::socket_owner::SocketOwners;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use std::collections::BTreeMap;
@@ -119,7 +120,7 @@ impl Caller {
     fn reads_sessions(self, headers: &hyper::HeaderMap) -> bool {
         let host = headers.get("host").map(|it| it.to_str().unwrap_or_default());
         let is_owner = [Some(0), Some(rustix::process::geteuid().as_raw())].contains(&self.user);
-        is_owner && host.is_none_or(is_loopback) && !local_caller::is_forwarded(headers)
+        is_owner && host.is_none_or(is_loopback) && !is_forwarded(headers)
     }
 }
 
@@ -151,14 +152,15 @@ fn answer<B>(gateway: &Gateway, request: &Request<B>, caller: Caller) -> Respons
 /// Serves the port for as long as the process runs.
 pub(crate) async fn serve(gateway: &Arc<Gateway>, listener: TcpListener) {
     let room = Arc::new(Semaphore::new(REQUESTS_MAX));
+    let mut owners = SocketOwners::default();
     while let Ok(permit) = Arc::clone(&room).acquire_owned().await {
         let Ok((stream, peer)) = listener.accept().await else {
             tokio::time::sleep(Duration::from_millis(100)).await;
             continue;
         };
+        let caller = Caller { address: peer, user: owners.caller_of(&stream) };
         let gateway = Arc::clone(gateway);
         let connection = async move {
-            let caller = Caller { address: peer, user: local_caller::user_of(&stream).await };
             let service = hyper::service::service_fn(move |request| {
                 std::future::ready(Ok::<_, !>(answer(&gateway, &request, caller)))
             });

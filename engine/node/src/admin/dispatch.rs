@@ -25,6 +25,7 @@ use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_pipeline::Handles;
 use gavel_types::{Nanos, OperatorAction, Term};
+use std::os::fd::BorrowedFd;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -45,6 +46,10 @@ impl Service {
 impl Node for Service {
     fn access(&self) -> Arc<Access> {
         Arc::clone(&self.examiner.loaded().access)
+    }
+
+    fn local_user(&self, accepted: BorrowedFd<'_>) -> Option<u32> {
+        lock(&self.socket_owners).caller_of(accepted)
     }
 
     fn report_denial(&self, what: &str) {

@@ -1,4 +1,4 @@
-//! The admin port, and the file that tells tools where it is.
+//! The admin port, the file that tells tools where it is, and the admin API's Unix socket.
 //!
 //! Invariants: a configured port that is taken stops the start; a port that the system chose is
 //! kept across restarts if it is still free.
@@ -6,10 +6,11 @@
 use crate::events::event;
 use crate::exit::{self, Failure};
 use crate::start::Start;
-use gavel_api::URL_FILE;
+use gavel_api::{SOCKET_FILE, URL_FILE, unix_socket};
 use gavel_config::AdminListen;
 use gavel_io::atomic_file::{Care, replace};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::{fs, io};
 
@@ -24,6 +25,7 @@ pub(crate) struct Listener {
 pub(crate) fn listen(start: &Start) -> Result<Option<Listener>, Failure> {
     let admin = &start.settings.admin;
     let file = start.settings.data_dir.join(URL_FILE);
+    remove_socket(&start.settings.data_dir);
     let socket = match admin.listen {
         AdminListen::Off => None,
         AdminListen::At(address) if address.port() != 0 => Some(Ok(TcpListener::bind(address)
@@ -48,6 +50,18 @@ pub(crate) fn listen(start: &Start) -> Result<Option<Listener>, Failure> {
     // A stale URL could lead tools to another node. Usually there is no file.
     let _ = fs::remove_file(file);
     Ok(None)
+}
+
+/// Opens the Unix socket. Without it, tools use the port.
+pub(super) fn open_socket(data_dir: &Path) -> Option<UnixListener> {
+    let warn = |error: &_| event!(HostLimit, "no {SOCKET_FILE} in {}: {error}", data_dir.display());
+    unix_socket::bind(data_dir, SOCKET_FILE).inspect_err(warn).ok()
+}
+
+/// Removes the socket's file, at which some programs that copy a directory fail.
+pub(crate) fn remove_socket(data_dir: &Path) {
+    // Usually there is none, or the next start replaces it.
+    let _ = fs::remove_file(data_dir.join(SOCKET_FILE));
 }
 
 /// Tries the preferred port, then that of the last start, then any.

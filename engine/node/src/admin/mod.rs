@@ -18,7 +18,7 @@ mod listen;
 mod reads;
 mod service;
 
-pub(crate) use listen::{Listener, listen};
+pub(crate) use listen::{Listener, listen, remove_socket};
 pub(crate) use service::Service;
 
 use crate::accepted_client_keys::KeySender;
@@ -73,7 +73,8 @@ pub(crate) fn start(
     let service = Arc::new(Service::new(&control.cluster, reference_handle, handles));
     if let Some(listener) = listener {
         control.cluster.resume_maintenance();
-        gavel_admin::serve(listener.socket, service.clone(), Arc::clone(&control.changes))?;
+        let socket = listen::open_socket(&examiner.start.settings.data_dir);
+        gavel_admin::serve(listener.socket, socket, service.clone(), Arc::clone(&control.changes))?;
     }
     duty_probes::start(Arc::clone(examiner), replicator.clone());
     let examined = Arc::clone(&service);

@@ -15,6 +15,7 @@ use gavel_admin::health_rules;
 use gavel_api::model::{Host, Status};
 use gavel_api::{lock, unix_seconds};
 use gavel_io::clock::SystemClock;
+use gavel_io::socket_owner::SocketOwners;
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
 use gavel_pipeline::trades::SymbolNames;
@@ -60,6 +61,7 @@ pub(crate) struct Service {
     pub(super) volumes: Mutex<Volumes>,
     pub(super) lookups: Mutex<Lookups>,
     pub(super) ended_units: Mutex<EndedUnits>,
+    pub(super) socket_owners: Mutex<SocketOwners>,
     tuning: Mutex<Option<(Instant, Option<usize>)>>,
     start_time: f64,
     hugepage_bytes: u64,
@@ -96,6 +98,7 @@ impl Service {
             volumes: Mutex::default(),
             lookups: Mutex::default(),
             ended_units: Mutex::default(),
+            socket_owners: Mutex::default(),
             tuning: Mutex::default(),
             start_time: unix_seconds(SystemTime::now()),
             hugepage_bytes: host_metrics::hugepage_bytes(),

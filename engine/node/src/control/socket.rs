@@ -4,13 +4,11 @@
 //! Limits: [`LINE_BYTES_MAX`], [`TIMEOUT`].
 
 use super::protocol::{Answer, Envelope, Request};
+use gavel_api::unix_socket;
 use serde::Serialize;
-use std::fs::{self, File, Permissions};
-use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
-use std::os::fd::AsRawFd;
-use std::os::unix::fs::PermissionsExt;
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 /// The socket's name in the data directory.
@@ -22,23 +20,9 @@ const LINE_BYTES_MAX: u64 = 64 << 10;
 /// How long either side waits for the other.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A path to the socket that always fits the system's limit of 108 bytes. It goes through the
-/// directory's file descriptor, which must stay open while the path is used.
-fn short_path(directory: &File) -> PathBuf {
-    format!("/proc/self/fd/{}/{SOCKET}", directory.as_raw_fd()).into()
-}
-
 /// Creates the socket, in place of one that an earlier process left.
 pub(crate) fn bind(data: &Path) -> io::Result<UnixListener> {
-    let directory = File::open(data)?;
-    let path = short_path(&directory);
-    match fs::remove_file(&path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-        _ => {}
-    }
-    let listener = UnixListener::bind(&path)?;
-    fs::set_permissions(&path, Permissions::from_mode(0o600))?;
-    Ok(listener)
+    unix_socket::bind(data, SOCKET)
 }
 
 /// Reads a caller's request. If it is invalid, the caller is told so, and this returns `None`.
@@ -69,18 +53,13 @@ pub fn ask(data: &Path, request: Request) -> io::Result<Answer> {
 /// # Errors
 /// As [`ask`].
 pub fn send(data: &Path, envelope: &Envelope) -> io::Result<Answer> {
-    let node = connect(data)?;
+    let node = unix_socket::connect(data, SOCKET)?;
     if *envelope == envelope.request.into() {
         write_line(&node, &envelope.request)?;
     } else {
         write_line(&node, envelope)?;
     }
     Ok(serde_json::from_str(&read_line(&node, 2 * TIMEOUT)?)?)
-}
-
-fn connect(data: &Path) -> io::Result<UnixStream> {
-    let directory = File::open(data)?;
-    UnixStream::connect(short_path(&directory))
 }
 
 fn read_line(stream: &UnixStream, timeout: Duration) -> io::Result<String> {
@@ -98,6 +77,8 @@ fn write_line(mut stream: &UnixStream, message: &impl Serialize) -> io::Result<(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt;
 
     #[test]
     fn the_control_socket_answers_invalid_requests_and_works_under_a_long_path() {
@@ -119,7 +100,7 @@ mod tests {
         let envelope = Envelope { request, dry_run: true, reason: Some("a test".into()) };
         assert_eq!(send(&data, &envelope).unwrap(), echo(&envelope));
         for nonsense in ["", "\n", "{}\n", "\"stop\"\n", "\u{0}\u{0}\n"] {
-            let mut caller = connect(&data).unwrap();
+            let mut caller = unix_socket::connect(&data, SOCKET).unwrap();
             caller.write_all(nonsense.as_bytes()).unwrap();
             caller.shutdown(std::net::Shutdown::Write).unwrap();
             let line = io::read_to_string(caller).unwrap();

@@ -24,6 +24,11 @@ pub(super) fn add(status: &mut Status, start: &Start, admitted: &Admitted) {
             format!("Every host that reaches {address} may trade and administer the venue."),
             "Add a key with `gavel venue key add`, or remove orders.open.",
         )),
+        Exposure::Loopback if guards.is_open && !admitted.is_required => Some(warn(
+            "port_open",
+            "Every user of this host may trade and administer the venue.".into(),
+            "Add a key with `gavel venue key add`, or remove orders.open.",
+        )),
         Exposure::Refused { fix, .. } if !admitted.is_required => Some(warn(
             "keys_missing",
             format!("The venue requires no keys, so {address} refuses other hosts that have none."),

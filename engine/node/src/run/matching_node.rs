@@ -214,6 +214,7 @@ fn run(
     life.end(tiles);
     archive.iter_mut().for_each(Archiving::drain);
     authenticator.join();
+    admin::remove_socket(&start.settings.data_dir);
     trace.zip(start.trace.as_deref()).map_or(Ok(()), write_trace)?;
     lifecycle_messages::stopped(handles, allocation_guard::counted());
     written

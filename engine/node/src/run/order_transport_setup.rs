@@ -12,6 +12,7 @@ use crate::start::Start;
 use gavel_config::Settings;
 use gavel_contract::MemoryLine;
 use gavel_io::clock::SystemClock;
+use gavel_io::socket_owner::SocketOwners;
 use gavel_io::tcp::{self, TcpEgress, TcpIngress};
 use gavel_io::thread_wakeup::Unparker;
 use gavel_io::transport::stack_bytes;
@@ -49,6 +50,15 @@ pub(super) fn open(start: &Start, clock: &SystemClock) -> Result<Transport, Fail
     }
     let (mut ingress, mut egress) = tcp::listen(*listen, plan.session.connections(), clock)
         .map_err(|fault| Failure::new(exit::ADDRESS, fault))?;
+    let mut owners = SocketOwners::default();
+    if !owners.works() {
+        event!(
+            HostLimit,
+            "the kernel does not say which user has made a connection, so root and this user need \
+             keys and tokens too. Allow the node AF_NETLINK, and load the module tcp_diag"
+        );
+    }
+    ingress.trust_only(start.trusted_users.clone(), owners);
     if transport.uses_card_timestamps {
         let failure =
             |error| Failure::new(exit::ADDRESS, format!("orders.card_timestamps: {error}"));

@@ -27,6 +27,10 @@ pub(crate) struct Args {
     /// Each file ROLE.token in this folder is a user of the admin API with that role.
     #[arg(long, value_name = "DIR")]
     pub(crate) token_dir: Option<PathBuf>,
+    /// Another user of this host who, like root and the node's user, may trade and administer
+    /// through the order port while the venue requires no keys. May be repeated.
+    #[arg(long, value_name = "NAME|ID", value_parser = user)]
+    pub(crate) trusted_user: Vec<u32>,
     /// "shared", "appliance", "two-cores", "pinned" or a file (node.topology).
     #[arg(long, value_name = "NAME|FILE")]
     pub(crate) topology: Option<String>,
@@ -91,4 +95,8 @@ fn address(text: &str) -> Result<SocketAddr, String> {
          up"
             .into()
     })
+}
+
+fn user(text: &str) -> Result<u32, &'static str> {
+    gavel_io::service_user::id_of(text).ok_or("/etc/passwd has no such user; give its id")
 }

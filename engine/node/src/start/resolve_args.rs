@@ -62,7 +62,8 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     let trace = args.trace.as_ref().map(|written| trace_path(written, &mut notes)).transpose()?;
     settings.transport.loader = key("xdp.loader").path(&settings.transport.loader, &mut notes)?;
     let cpus = cpu::allowed_cpus();
-    let Args { ready_file, quiet, require_tuning, skip_tuning, .. } = args;
+    let Args { ready_file, quiet, require_tuning, skip_tuning, mut trusted_user, .. } = args;
+    trusted_user.extend([0, rustix::process::geteuid().as_raw()]);
     Ok(Start {
         admin: admin_credentials::load(&settings.admin, (&file, &text))?
             .with_token_dir(args.token_dir.as_deref())?,
@@ -74,6 +75,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         settings,
         text,
         keys,
+        trusted_users: trusted_user,
         topology,
         cpus,
         ready_file,

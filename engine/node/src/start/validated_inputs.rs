@@ -25,6 +25,8 @@ pub struct Start {
     pub text: String,
     /// The keys that may open sessions; empty if authentication is off.
     pub keys: Vec<SessionKey>,
+    /// The users of this host who need no key at the order port of a venue without keys.
+    pub(crate) trusted_users: Vec<u32>,
     /// The checked topology.
     pub topology: Topology,
     /// The CPUs that the process was started with.

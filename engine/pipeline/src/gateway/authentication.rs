@@ -41,7 +41,7 @@ impl<P: Ingress> Gateway<P> {
         }
     }
 
-    /// Lets clients on other hosts in without a key, while the venue requires none.
+    /// Lets every host and every user in without a key, while the venue requires none.
     pub fn open_to_all(&mut self) {
         self.is_open_to_all = true;
     }

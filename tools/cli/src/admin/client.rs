@@ -77,7 +77,7 @@ impl Node {
         seen: &SeenTerm,
     ) -> Result<Self> {
         let mut failure = anyhow!("--admin names no node");
-        let url = |place| url_at(place).map_err(|error| failure = error).ok();
+        let url = |place| locate(place).map_err(|error| failure = error).ok();
         let urls: Vec<_> = places.into_iter().filter_map(url).collect();
         ensure!(!urls.is_empty(), failure);
         let are_several = urls.len() > 1;
@@ -184,7 +184,7 @@ impl Node {
 /// The newest history at these places, for a reader that then asks them one at a time.
 pub(super) fn newest_history(places: Vec<Option<String>>, user: &UserArgs) -> Result<SeenTerm> {
     let seen = SeenTerm::default();
-    let urls: Vec<_> = places.into_iter().flat_map(url_at).collect();
+    let urls: Vec<_> = places.into_iter().flat_map(locate).collect();
     if !urls.is_empty() {
         // If no node answers, the reader's own requests say why.
         let _ =
@@ -202,7 +202,7 @@ pub(super) fn follow_members(
     let name = |place: Option<String>| match place {
         Some(dir) if Path::new(&dir).is_dir() => Ok(format!("{dir}/")),
         Some(url) => Ok(url),
-        None => url_at(None),
+        None => locate(None),
     };
     let names = places.into_iter().map(name).collect::<Result<_>>()?;
     let nodes = Arc::new(Nodes::new(names, user.credentials()?, QUICK).sharing(seen));
@@ -221,26 +221,29 @@ pub(super) fn follow_members(
     Ok(nodes)
 }
 
-/// The admin URL for a place, which is a URL or a data directory. `None` means the default node.
-pub(super) fn url_at(place: Option<String>) -> Result<String> {
+/// A place as [`Nodes`] takes it: a URL, or the data directory of a node that runs. `None` means
+/// the default node.
+pub(super) fn locate(place: Option<String>) -> Result<String> {
     let Some(place) = place else {
-        let found = DEFAULT_DIRECTORIES.iter().find_map(|dir| url_of(Path::new(dir)).ok());
+        let found = DEFAULT_DIRECTORIES.iter().find_map(|dir| in_use(dir).ok());
         return Ok(found.unwrap_or_else(|| DEFAULT_ADDRESS.into()));
     };
     if Path::new(&place).is_dir() {
-        return url_of(Path::new(&place));
+        return in_use(&place);
     }
     ensure!(!is_directory(&place), "{place:?} is no directory that exists, and no admin URL");
     Ok(place)
 }
 
-/// The admin URL of the node that runs on a data directory. Fails for a stopped node, whose port
-/// may belong to another node by now.
-fn url_of(data_dir: &Path) -> Result<String> {
-    let url = gavel_text::read(&data_dir.join(URL_FILE))
+/// Fails for the data directory of a stopped node, whose port may belong to another node by now.
+fn in_use(data_dir: &str) -> Result<String> {
+    let path = Path::new(data_dir);
+    let url = gavel_text::read(&path.join(URL_FILE))
         .context("no node with an admin API was found there")?;
-    let process: Option<u32> = gavel_text::read(&data_dir.join("LOCK"))?.trim().parse().ok();
+    let advice = || format!("name the node by its URL: --admin {}", url.trim());
+    let lock = gavel_text::read(&path.join("LOCK")).with_context(advice)?;
+    let process: Option<u32> = lock.trim().parse().ok();
     let runs = process.is_some_and(|id| Path::new(&format!("/proc/{id}")).exists());
-    ensure!(runs, "no node runs on {}", data_dir.display());
-    Ok(url.trim().into())
+    ensure!(runs, "no node runs on {data_dir}");
+    Ok(format!("{}/", data_dir.trim_end_matches('/')))
 }

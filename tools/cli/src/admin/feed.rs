@@ -2,7 +2,7 @@
 
 use super::answer::parse;
 use super::args::{ChangeArgs, Connection, UserArgs};
-use super::client::{Node, QUICK, newest_history, url_at};
+use super::client::{Node, QUICK, locate, newest_history};
 use super::print::{Lines, table};
 use crate::outcome::Outcome;
 use anyhow::{Result, anyhow, ensure};
@@ -58,7 +58,7 @@ pub(crate) fn at(admin: Option<String>, user: &UserArgs) -> Result<Vec<Feed>> {
 
 /// A client of the nodes that `--admin` names.
 pub(crate) fn nodes(admin: Option<String>, user: &UserArgs) -> Result<Nodes> {
-    let urls: Vec<_> = Node::places(admin).into_iter().flat_map(url_at).collect();
+    let urls: Vec<_> = Node::places(admin).into_iter().flat_map(locate).collect();
     ensure!(!urls.is_empty(), "--admin names no node that runs");
     Ok(Nodes::new(urls, user.credentials()?, MEMBER_TIMEOUT))
 }

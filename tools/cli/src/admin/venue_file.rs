@@ -69,33 +69,24 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
                 it.cancel_orders = cancels;
                 it.with_balances = with_balances.then_some(true);
             }
+            if *loosen {
+                read.document.venue.get_or_insert_default().loosen = Some(true);
+            }
             let body = serde_json::to_value(&read.document)?;
             // Older nodes refuse a calendar's consent, so it goes only to one that asks for it.
             read.document.calendar.iter_mut().for_each(|it| it.cancel_orders = cancels);
             let consenting = serde_json::to_value(&read.document)?;
             call(&change.connection, |node| {
-                let mut sent = &body;
-                let mut answer = node.change("PATCH /admin/venue", sent, change, None);
-                if consent.cancel_orders && is_refused(&answer, "orders_live") {
-                    sent = &consenting;
-                    answer = node.change("PATCH /admin/venue", sent, change, None);
-                }
-                // Older nodes refuse this consent too.
-                if *loosen && is_refused(&answer, "loosens") {
-                    let mut loosening = sent.clone();
-                    loosening["venue"]["loosen"] = true.into();
-                    answer = node.change("PATCH /admin/venue", &loosening, change, None);
+                let mut answer = node.change("PATCH /admin/venue", &body, change, None);
+                let problem = answer.as_ref().err().and_then(|it| it.downcast_ref::<Problem>());
+                if consent.cancel_orders && problem.is_some_and(|it| it.code == "orders_live") {
+                    answer = node.change("PATCH /admin/venue", &consenting, change, None);
                 }
                 let answer = answer.map_err(|error| with_line(error, &read))?;
                 Ok((with_left_out(answer, &read.left_out), print::applied))
             })
         }
     }
-}
-
-fn is_refused<T>(answer: &Result<T>, code: &str) -> bool {
-    let problem = answer.as_ref().err().and_then(|it| it.downcast_ref::<Problem>());
-    problem.is_some_and(|it| it.code == code)
 }
 
 /// If the node has refused an entry of the venue file, prefixes the error with its file and line.

@@ -110,8 +110,27 @@ fn a_client_remembers_its_venue_and_refuses_another() {
     let mut client = Client::connect(config).unwrap();
     client.set_encryption(Encryption::Always);
     let refused = client.poll_until(WITHIN, &mut |_| {}, Client::is_established);
-    let stranger = DisconnectReason::OtherVenue(fingerprint(other.path(), "data"));
-    assert!(matches!(refused, Err(ClientError::GaveUp { last, .. }) if last == stranger));
+    let Err(ClientError::GaveUp { last, .. }) = refused else { panic!("{refused:?}") };
+    let [own, stranger] = [dir, other.path()].map(|dir| fingerprint(dir, "data"));
+    let file = dir.join("desk.key.venue");
+    let facts = format!("{stranger}, which is not the venue's: {} has {own}.", file.display());
+    assert!(last.to_string().contains(&facts), "{last}");
+}
+
+#[test]
+fn a_hot_thread_allocates_nothing_for_a_handshake_or_an_order_in_tls() {
+    let place = place();
+    let dir = place.path();
+    let small = fs::read_to_string(dir.join("small.toml")).unwrap();
+    fs::write(dir.join("small.toml"), format!("[node]\nhot_alloc = 'abort'\n{small}")).unwrap();
+    let mut node = single_node(dir, &[], None);
+    let mut client = secured(vec![node.addr()], Some(add_key(dir, "data", "desk")), 1);
+    for id in 1..=20 {
+        assert_eq!(trade(&mut client, id), []);
+    }
+    assert_eq!(client.venue(), Some(fingerprint(dir, "data")));
+    client.close();
+    node.stop().unwrap();
 }
 
 /// A relay that passes bytes one by one. It holds a client's handshake back until the node has sent

@@ -33,6 +33,7 @@ impl Identity {
         )]
         let mut provider = rustls::crypto::ring::default_provider();
         provider.cipher_suites = vec![rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256];
+        provider.kx_groups = vec![rustls::crypto::ring::kx_group::X25519];
         let mut config = ServerConfig::builder_with_provider(provider.into())
             .with_protocol_versions(&[&rustls::version::TLS13])?
             .with_no_client_auth()

@@ -11,23 +11,33 @@ use crate::shared::client::SimClient;
 use crate::shared::crash::CrashPoint;
 use crate::shared::machine::SimBook;
 use crate::shared::mutation::Mutation;
+use crate::shared::net::Net;
 use crate::shared::ports::{
-    PortContext, SimEgress, SimFiles, SimIngress, SimReader, SimStore, StartClock,
+    NetEgress, PortContext, SimEgress, SimFiles, SimIngress, SimReader, SimStore, StartClock,
 };
 use crate::shared::timeline::Happened;
 use crate::shared::turns::Turns;
 use gavel_book::Book;
-use gavel_contract::{Agent, Now, SegmentNo};
+use gavel_contract::{Agent, Now, Plan, SegmentNo};
 use gavel_journal::simulated_disk::MemoryDisk;
 use gavel_pipeline::snapshot::Plain;
 use gavel_pipeline::{Assembly, Handles, PortTypes, Ports, ShadowNews, StartMode, assemble};
+use gavel_tls::{Handshaker, Identity, TlsIngress};
 use gavel_types::Index;
+use std::sync::{Arc, LazyLock, OnceLock};
+use std::task::Waker;
 
 /// The number of agents in a node.
 pub(crate) const AGENTS: usize = 6;
 
 /// The shadow's index among the agents.
 pub(crate) const SHADOW: usize = 5;
+
+/// Records after which the node updates a key of TLS.
+const RECORDS_PER_KEY: u64 = 20;
+
+static IDENTITY: LazyLock<Arc<OnceLock<Identity>>> =
+    LazyLock::new(|| Arc::new(Identity::generate().expect("the system gives randomness").into()));
 
 pub(crate) struct NodePorts;
 
@@ -36,7 +46,7 @@ impl PortTypes for NodePorts {
     type Log = SimReader;
     type Files = SimFiles;
     type Codec = Plain;
-    type Ingress = SimIngress;
+    type Ingress = TlsIngress<SimIngress>;
     type Egress = SimEgress;
 }
 
@@ -45,6 +55,7 @@ pub(crate) struct Node {
     pub(super) assembly: Assembly<SimBook, NodePorts>,
     pub(super) crash: CrashPoint,
     pub(super) turns: Turns,
+    pub(super) handshaker: Handshaker,
     /// The last snapshot that was checked, and the last checked floor (the first log segment still
     /// needed).
     announced: Index,
@@ -87,13 +98,14 @@ impl Node {
         let store = SimStore::new(disk, &plan.journal, context.clone());
         net.listen();
         let mut log = SimReader::new(disk, &context);
+        let (ingress, egress, handshaker) = order_port(net, plan, &context);
         let ports = Ports {
             store,
             log: SimReader::tailing(disk, &context),
             files: SimFiles::new(disk, context.clone()),
             codec: Plain,
-            ingress: SimIngress::new(net, context.clone()),
-            egress: SimEgress::new(net, context),
+            ingress,
+            egress,
         };
         let of_book = plan.book.clone();
         let new_book = Box::new(move || SimBook::new(Book::new(&of_book), mutation));
@@ -118,7 +130,8 @@ impl Node {
         oracle.agree(assembly.executor.machine(), "after recovery")?;
         let announced = Index(0);
         let floor = SegmentNo(0);
-        let mut node = Self { turns: Turns::default(), assembly, crash, announced, floor };
+        let turns = Turns::default();
+        let mut node = Self { turns, handshaker, assembly, crash, announced, floor };
         node.plant(mutation);
         Ok(Some(node))
     }
@@ -257,6 +270,22 @@ impl Node {
     pub(crate) fn next_report(&self, client: &SimClient) -> u64 {
         client.next_report_of(self.assembly.executor.machine())
     }
+}
+
+/// Wraps the network in TLS, as a node wraps its transport.
+fn order_port(
+    net: &Net,
+    plan: &Plan,
+    context: &PortContext,
+) -> (TlsIngress<SimIngress>, SimEgress, Handshaker) {
+    let halves = (SimIngress::new(net, context.clone()), NetEgress(net.clone()));
+    let slots = plan.session.connections_max as usize;
+    let (mut ingress, mut egress, mut handshakers) =
+        gavel_tls::wrap(halves, slots, &IDENTITY, vec![Waker::noop().clone()]);
+    egress.limit_keys(RECORDS_PER_KEY);
+    ingress.mutation = context.mutation.and_then(Mutation::of_tls);
+    egress.mutation = ingress.mutation;
+    (ingress, SimEgress::new(net, egress, context.clone()), handshakers.remove(0))
 }
 
 /// Records a start in the timeline.

@@ -43,6 +43,8 @@ pub struct Profile {
     pub is_tight: bool,
     /// True if reports may be declared lost: the report store is small, and file calls may fail.
     pub is_lossy: bool,
+    /// How many of the clients use TLS.
+    pub tls_clients: usize,
 }
 
 /// The clients' habits in a one-minute run.
@@ -90,6 +92,7 @@ const STORM: Profile = Profile {
     habits: LIVELY,
     is_tight: false,
     is_lossy: false,
+    tls_clients: 0,
 };
 
 /// All profiles; the first is the default.
@@ -143,6 +146,13 @@ pub const PROFILES: &[Profile] = &[
         faults: ALL_FAULTS,
         is_tight: true,
         is_lossy: true,
+        ..STORM
+    },
+    Profile {
+        name: "tls",
+        about: "as storm, with four of six clients in TLS",
+        clients: 6,
+        tls_clients: 4,
         ..STORM
     },
     Profile {
@@ -282,7 +292,12 @@ impl Profile {
     /// Draws the size of a socket's buffer.
     #[must_use]
     pub fn socket_bytes(&self, random: &mut Random) -> usize {
-        if self.is_tight { 2 << 10 } else { 4_096 << random.below(5) }
+        // Only a full socket leaves a record of TLS unsent, or cuts it.
+        match (self.is_tight, self.tls_clients) {
+            (true, _) => 2 << 10,
+            (false, 0) => 4_096 << random.below(5),
+            (false, _) => 1_024 << random.below(4),
+        }
     }
 }
 

@@ -1,9 +1,9 @@
 //! The scheduler of a single node, its disk, its network and its clients.
 //!
 //! One thread and virtual time. At every step the seed picks an actor: an agent (with changing
-//! weights), the disk, a client, or the fault injector. Time advances a little with each step, and
-//! jumps when all are idle. Busy periods, in which clients submit, alternate with quiet ones, in
-//! which the idle log records how far it is durable and sessions are kept alive.
+//! weights), the disk, a client, the handshaker, or the fault injector. Time advances a little with
+//! each step, and jumps when all are idle. Busy periods, in which clients submit, alternate with
+//! quiet ones, in which the idle log records how far it is durable and sessions are kept alive.
 //!
 //! Inputs -> outputs: a seed and a profile -> a storm (faults under load), a calm (no faults), and
 //! the final checks.
@@ -119,6 +119,7 @@ impl World {
         };
         let client = |client| SimClient::new(client, client_limits, &mut random, mutation);
         let mut clients: Vec<SimClient> = (0..profile.clients).map(client).collect();
+        clients.iter_mut().take(profile.tls_clients).for_each(SimClient::use_tls);
         clients.truncate(Reduction::of(reduction.clients, profile.clients));
         let of_rules = mutation.and_then(Mutation::of_rules);
         let mut oracle = Oracle::new(&plan);
@@ -199,6 +200,7 @@ impl World {
             0..=18 => self.agent_turn()?,
             19..=22 => self.disk_turn(),
             23..=30 => self.client_turn(),
+            _ if self.node.as_mut().is_some_and(|node| node.handshaker.work(drop)) => true,
             _ => {
                 self.jump();
                 false

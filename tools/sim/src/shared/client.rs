@@ -16,6 +16,7 @@ use crate::shared::market_maker::MarketMaker;
 use crate::shared::mutation::Mutation;
 use crate::shared::net::{Net, Socket};
 use crate::shared::timeline::Happened;
+use crate::shared::tls::TlsClient;
 use gavel_client::initiator::{Initiator, Now};
 use gavel_client::{Application, Checkpoint, ClientConfig, DisconnectReason, Event};
 use gavel_session::Sessioned;
@@ -53,6 +54,9 @@ pub struct SimClient {
     /// None while the client's process is down.
     session: Option<Initiator>,
     socket: Option<Socket>,
+    uses_tls: bool,
+    /// The TLS of the last socket.
+    tls: Option<TlsClient>,
     input: Vec<u8>,
     scratch: Box<[u8]>,
     /// Bytes of `input` that the checkers have seen.
@@ -120,6 +124,8 @@ impl SimClient {
             session: Some(limits.habits.initiator(client, &config)),
             config,
             socket: None,
+            uses_tls: false,
+            tls: None,
             input: Vec::new(),
             scratch: vec![0; READ_BYTES].into(),
             seen: 0,
@@ -138,6 +144,11 @@ impl SimClient {
             unanswered: VecDeque::new(),
             again: false,
         }
+    }
+
+    /// Later connections use TLS.
+    pub fn use_tls(&mut self) {
+        self.uses_tls = true;
     }
 
     /// Reads, submits and writes. Returns the count of submitted messages, and whether there was
@@ -209,6 +220,7 @@ impl SimClient {
             Some(socket) => {
                 session.on_connected(now);
                 self.socket = Some(socket);
+                self.tls = self.uses_tls.then(|| TlsClient::new(turn.net, socket, turn.checkers));
                 self.input.clear();
                 self.seen = 0;
                 note(turn.checkers, self.client, "connects");
@@ -221,13 +233,21 @@ impl SimClient {
         }
     }
 
+    fn has_input(&self, socket: Socket, net: &Net) -> bool {
+        net.has_news(socket) || self.tls.as_ref().is_some_and(|tls| tls.may_hold_bytes)
+    }
+
     fn read(&mut self, socket: Socket, turn: &mut Turn<'_>) -> bool {
-        if !turn.net.has_news(socket) {
+        if !self.has_input(socket, turn.net) {
             return false;
         }
         let most = 1 + turn.random.index(READ_BYTES);
-        let Some(bytes) = turn.net.client_recv(socket, &mut self.scratch[..most]) else {
-            self.disconnect(DisconnectReason::PeerClosed, turn);
+        let into = &mut self.scratch[..most];
+        let received = match &mut self.tls {
+            Some(tls) => tls.read(into),
+            None => turn.net.client_recv(socket, into).ok_or(DisconnectReason::PeerClosed),
+        };
+        let Ok(bytes) = received.inspect_err(|reason| self.disconnect(*reason, turn)) else {
             return true;
         };
         self.input.extend_from_slice(&self.scratch[..bytes]);
@@ -375,21 +395,25 @@ impl SimClient {
 
     fn write(&mut self, socket: Socket, turn: &mut Turn<'_>) -> bool {
         let Some(session) = &mut self.session else { return false };
-        if session.transmit().is_empty() {
-            return false;
-        }
         let now = turn.checkers.borrow().timeline.now();
-        match turn.net.client_send(socket, session.transmit(), now) {
-            Some(sent) => {
+        let sent = match (&mut self.tls, session.transmit()) {
+            (Some(tls), bytes) => tls.write(bytes),
+            (None, []) => return false,
+            (None, bytes) => {
+                turn.net.client_send(socket, bytes, now).ok_or(DisconnectReason::PeerClosed)
+            }
+        };
+        match sent {
+            Ok(sent) => {
                 let forgets = self.mutation == Some(Mutation::SdkForgets);
                 let all = session.transmit().len();
                 session.on_sent(if forgets && sent > 0 { all } else { sent });
                 sent > 0
             }
             // Read the remaining input before disconnecting.
-            None if turn.net.has_news(socket) => false,
-            None => {
-                self.disconnect(DisconnectReason::PeerClosed, turn);
+            Err(_) if self.has_input(socket, turn.net) => false,
+            Err(reason) => {
+                self.disconnect(reason, turn);
                 true
             }
         }
@@ -414,7 +438,10 @@ impl SimClient {
         let may_be_forgotten = self.may_be_forgotten();
         let Some(session) = &mut self.session else { return };
         session.on_disconnected(reason);
-        let nonsense = matches!(reason, DisconnectReason::Frame(_) | DisconnectReason::Decode(_));
+        let nonsense = matches!(
+            reason,
+            DisconnectReason::Frame(_) | DisconnectReason::Decode(_) | DisconnectReason::TlsFailed
+        );
         match session.over() {
             Some(DisconnectReason::Closed) => return self.be_away(turn),
             Some(DisconnectReason::SessionExpired) if may_be_forgotten => {

@@ -17,4 +17,5 @@ pub(crate) mod poison;
 pub mod ports;
 pub mod reduction;
 pub mod timeline;
+pub(crate) mod tls;
 pub(crate) mod turns;

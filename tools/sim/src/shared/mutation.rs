@@ -80,6 +80,10 @@ pub enum Mutation {
     TimersForgotten,
     /// A snapshot or report file is not synced before it is renamed or relied on.
     SnapshotNotSynced,
+    /// A record of TLS gets the place of its first byte.
+    HalfRecordHoldsPlace,
+    /// A record of TLS that a full socket did not take uses up its number.
+    UnsentRecordCounted,
 }
 
 impl Mutation {
@@ -101,7 +105,18 @@ impl Mutation {
             Self::FileSyncRetried => "tight",
             // Requests race most often where there are many clients.
             Self::OrderOfReadiness | Self::CutoffIgnored | Self::LaterBytesKeepPlace => "clients",
+            Self::HalfRecordHoldsPlace | Self::UnsentRecordCounted => "tls",
             _ => "storm",
+        }
+    }
+
+    /// This bug as gavel-tls names it, if it lies in that crate.
+    #[must_use]
+    pub fn of_tls(self) -> Option<gavel_tls::Mutation> {
+        match self {
+            Self::HalfRecordHoldsPlace => Some(gavel_tls::Mutation::HalfRecordHoldsPlace),
+            Self::UnsentRecordCounted => Some(gavel_tls::Mutation::UnsentRecordCounted),
+            _ => None,
         }
     }
 

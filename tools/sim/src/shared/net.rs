@@ -201,6 +201,19 @@ impl Net {
 
     /// Sends a client's bytes; returns how many were taken. None if the connection is gone.
     pub fn client_send(&self, socket: Socket, bytes: &[u8], now: Nanos) -> Option<usize> {
+        let taken = self.client_send_untapped(socket, bytes, now)?;
+        self.tap(socket, &bytes[..taken]);
+        Some(taken)
+    }
+
+    /// Shows the connection's tap the session's bytes that the last packet has brought.
+    pub fn tap(&self, socket: Socket, bytes: &[u8]) {
+        let state = &mut *self.0.borrow_mut();
+        state.connections[socket.slot].tap.on_bytes(bytes, state.time, &mut state.captured);
+    }
+
+    /// As [`Net::client_send`], for bytes that a tap cannot read.
+    pub fn client_send_untapped(&self, socket: Socket, bytes: &[u8], now: Nanos) -> Option<usize> {
         let state = &mut *self.0.borrow_mut();
         let limit = state.limits.socket_bytes;
         let in_pieces = state.random.one_in(8);
@@ -213,9 +226,7 @@ impl Net {
         if taken > 0 {
             state.time = state.time.max(now);
             state.readable(socket.slot);
-            let connection = &mut state.connections[socket.slot];
-            connection.packets.push_back((taken, state.time));
-            connection.tap.on_bytes(&bytes[..taken], state.time, &mut state.captured);
+            state.connections[socket.slot].packets.push_back((taken, state.time));
         }
         Some(taken)
     }
@@ -325,6 +336,12 @@ impl Net {
         connection.to_client.is_finished = true;
     }
 
+    /// True if the node has released the connection.
+    #[must_use]
+    pub fn is_released(&self, conn: ConnId) -> bool {
+        self.0.borrow_mut().of_node(conn).is_none()
+    }
+
     /// Writes bytes for the node.
     ///
     /// # Panics
@@ -334,7 +351,7 @@ impl Net {
         let limit = state.limits.socket_bytes;
         let share = state.random.word();
         let connection = state.of_node(conn).expect("nothing is sent on a released connection");
-        if connection.is_cut {
+        if connection.is_cut || connection.to_client.is_finished {
             return Sent::Closed;
         }
         let most = bytes.len().min(limit - connection.to_client.bytes.len());

@@ -18,6 +18,7 @@ use gavel_contract::{
 };
 use gavel_journal::format::{Probe, UNIT_BYTES, probe};
 use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, MemoryReader, MemoryStore, heal};
+use gavel_tls::TlsEgress;
 use gavel_types::{ConnId, Nanos};
 
 /// A clock that stands still, for recovery.
@@ -261,17 +262,32 @@ impl Ingress for SimIngress {
     }
 }
 
-/// The port on which the node writes to clients.
+/// The network's writing half, below TLS.
+pub struct NetEgress(pub Net);
+
+impl Egress for NetEgress {
+    fn send(&mut self, conn: ConnId, bytes: &[u8], _: Deadline) -> Sent {
+        // The answer to a handshake may come after its connection has ended.
+        if self.0.is_released(conn) { Sent::Closed } else { self.0.send(conn, bytes) }
+    }
+
+    fn finish(&mut self, conn: ConnId) {
+        self.0.finish(conn);
+    }
+}
+
+/// The port on which the node writes to clients. It is above TLS, so the checkers get plain bytes.
 pub struct SimEgress {
     net: Net,
+    port: TlsEgress<NetEgress>,
     context: PortContext,
     calls: u64,
 }
 
 impl SimEgress {
     #[must_use]
-    pub fn new(net: &Net, context: PortContext) -> Self {
-        Self { net: net.clone(), context, calls: 0 }
+    pub fn new(net: &Net, port: TlsEgress<NetEgress>, context: PortContext) -> Self {
+        Self { net: net.clone(), port, context, calls: 0 }
     }
 }
 
@@ -284,7 +300,8 @@ impl Egress for SimEgress {
         if !self.context.crash.call() {
             return Sent::Full;
         }
-        let sent = self.net.send(conn, bytes);
+        assert!(!self.net.is_released(conn), "nothing is sent on a released connection");
+        let sent = self.port.send(conn, bytes, not_after);
         if let Sent::Bytes(taken) = sent {
             self.context.checkers.borrow_mut().on_send(conn, bytes, taken);
             self.calls += 1;
@@ -300,8 +317,16 @@ impl Egress for SimEgress {
 
     fn finish(&mut self, conn: ConnId) {
         if self.context.crash.call() {
-            self.net.finish(conn);
+            self.port.finish(conn);
         }
+    }
+
+    fn has_news(&self) -> bool {
+        self.port.has_news()
+    }
+
+    fn take_news(&mut self) -> usize {
+        if self.context.crash.is_dead() { 0 } else { self.port.take_news() }
     }
 }
 

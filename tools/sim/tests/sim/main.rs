@@ -47,7 +47,7 @@ fn regression_seeds_pass() {
 
 #[test]
 fn a_seed_replays_bit_for_bit_in_every_world() {
-    for profile in ["storm", "tight", "venue-quorum", "directory", "raft-traces", "fix"] {
+    for profile in ["storm", "tight", "tls", "venue-quorum", "directory", "raft-traces", "fix"] {
         let [one, two, other] = [77, 77, 78].map(|seed| passed(&trial(profile, seed)));
         assert_eq!((one.hash, one.events, one.elapsed_ns), (two.hash, two.events, two.elapsed_ns));
         assert_eq!((one.faults, one.sights), (two.faults, two.sights));

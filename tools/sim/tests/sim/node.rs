@@ -43,7 +43,8 @@ profiles! {
         "disconnected: KeepaliveTimeout", "AlreadyEstablished", "KeepaliveTimeout"
     ],
     single: ["Trade"],
-    tight: ["RetransmitReject", "HistoryLost", "a snapshot given up", "disconnected: SlowReader"]
+    tight: ["RetransmitReject", "HistoryLost", "a snapshot given up", "disconnected: SlowReader"],
+    tls: ["a record of TLS", "Retransmission", "sent again", "a start from a snapshot"]
 }
 
 #[test]

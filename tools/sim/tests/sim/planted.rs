@@ -91,6 +91,8 @@ const NODE_BUGS: &[(Mutation, &[&str])] = &[
     (Mutation::CancelsAlthoughBack, &["absence", "oracle", "snapshot", "ledger"]),
     (Mutation::TimersForgotten, &["absence", "oracle", "snapshot", "ledger"]),
     (Mutation::SnapshotNotSynced, &["snapshot", "delivery"]),
+    (Mutation::HalfRecordHoldsPlace, &["priority"]),
+    (Mutation::UnsentRecordCounted, &["session"]),
 ];
 
 #[test]

@@ -5,6 +5,7 @@ use super::super::user_tcp::SharedStack;
 use super::multishot::Multishot;
 use super::receive_timestamps::{self, ArrivalClock, Read, Stream, TcpInfo, receive};
 use crate::clock::monotonic;
+use crate::socket_owner::SocketOwners;
 use crate::socket_poller::SocketPoller;
 use crate::xdp::Device;
 use gavel_contract::{AT_ONCE, Ingress, IngressEvent, NEVER, Now, Origin, Protocol, Received};
@@ -93,6 +94,8 @@ pub struct TcpIngress {
     counters: IngressCounters,
     /// The number of connections from other hosts that use kernel sockets, not AF_XDP.
     remote_clients: u64,
+    /// The users of this host who need no key. Until they are named, all are trusted.
+    trusted: Option<(Vec<u32>, SocketOwners)>,
     /// Reads the sockets in place of epoll and recv.
     multishot: Option<Multishot>,
     pub(super) stack: Option<SharedStack>,
@@ -128,6 +131,7 @@ impl TcpIngress {
             cutoff: Nanos(0),
             counters: IngressCounters::default(),
             remote_clients: 0,
+            trusted: None,
             multishot: None,
             stack: None,
             device: None,
@@ -156,6 +160,11 @@ impl TcpIngress {
     /// If the kernel refuses.
     pub fn use_card_timestamps(&mut self) -> io::Result<()> {
         receive_timestamps::enable(self.listener.as_raw_fd(), true)
+    }
+
+    /// Makes [`Ingress::is_trusted`] hold only for these users of this host.
+    pub fn trust_only(&mut self, users: Vec<u32>, owners: SocketOwners) {
+        self.trusted = Some((users, owners));
     }
 
     pub(super) fn connections_max(&self) -> u32 {
@@ -427,6 +436,16 @@ impl Ingress for TcpIngress {
         let address = self.stack.as_ref().and_then(|stack| stack.lock().address_of(conn));
         let address = address.unwrap_or(Ipv4Addr::UNSPECIFIED).into();
         Origin { address, is_local: false, protocol }
+    }
+
+    fn is_trusted(&mut self, conn: ConnId) -> bool {
+        let client = self.clients[slot_of(conn)].as_ref();
+        let Some(client) = client.filter(|it| it.conn == conn && !it.is_remote) else {
+            return false;
+        };
+        self.trusted.as_mut().is_none_or(|(users, owners)| {
+            owners.caller_of(&client.socket).is_some_and(|user| users.contains(&user))
+        })
     }
 
     fn release(&mut self, conn: ConnId) {

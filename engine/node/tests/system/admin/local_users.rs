@@ -1,8 +1,10 @@
-//! What the users of a node's host may do without `admin.users`.
+//! What the users of a node's host may do without credentials.
 
 use super::{Api, start, url};
-use crate::support::{Config, NodeDir};
-use gavel_admin::client::Credentials;
+use crate::support::client_frames::negotiate;
+use crate::support::{Client, Config, NodeDir};
+use gavel_admin::client::{Credentials, url_of};
+use gavel_wire::server::ServerMessage;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
@@ -36,6 +38,55 @@ fn another_user_of_the_host_gets_the_status_and_no_rights() {
     for request in ["GET /livez", "GET /", "GET /admin/status", "GET /metrics"] {
         assert!(ask(65_534, request).starts_with("HTTP/1.0 200"), "{request}");
     }
+}
+
+#[test]
+fn the_order_port_asks_another_user_of_the_host_for_a_key_unless_it_is_trusted() {
+    if !rustix::process::geteuid().is_root() {
+        return println!("SKIPPED: only root can act as another user");
+    }
+    let place = NodeDir::new(&Config::default());
+    let mut command = place.command();
+    command.args(["--trusted-user", "4711"]);
+    let node = place.start_by(command);
+    let connect_as = |user, session| {
+        let connect = || {
+            let user = rustix::process::Uid::from_raw(user);
+            rustix::thread::set_thread_res_uid(user, user, user).unwrap();
+            Client::connect(node.address, session)
+        };
+        std::thread::scope(|scope| scope.spawn(connect).join().unwrap())
+    };
+    connect_as(0, 1).negotiate();
+    connect_as(4711, 2).negotiate();
+    let mut stranger = connect_as(65_534, 3);
+    stranger.send(&negotiate(3));
+    node.wait_until_said("users other than root and the node's");
+    assert!(matches!(stranger.hear_next().message(), ServerMessage::NegotiationReject { .. }));
+}
+
+#[test]
+fn the_socket_needs_no_token_where_the_port_does_and_goes_with_its_node() {
+    let tokens = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&tokens, "the-token-of-a-viewer").unwrap();
+    let file = tokens.path();
+    let (place, mut node, port) = start(&format!(
+        "[admin]\nusers = [{{ name = 'ann', role = 'viewer', token_file = {file:?} }}]"
+    ));
+    let stop = "POST /admin/stop_accepting_orders";
+    assert_eq!(port.status(stop, ""), 401);
+    let at = url_of(&place.data(), &Credentials::default()).unwrap();
+    let socket = Api(gavel_admin::client::Client::new(&at, &Credentials::default()).unwrap());
+    assert_eq!(socket.send(stop, FORWARDED, "").0, 403);
+    assert_eq!(socket.send(stop, &[("authorization", "Bearer the-token-of-a-viewer")], "").0, 403);
+    socket.ok(stop, "");
+    let audit = socket.ok("GET /admin/audit", "").to_string();
+    assert!(audit.contains(r#""source":"admin.sock""#), "{audit}");
+    let file = place.data().join("admin.sock");
+    assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
+    node.terminate();
+    node.wait().assert(0, &[]);
+    assert!(!file.exists());
 }
 
 #[test]

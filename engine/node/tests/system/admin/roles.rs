@@ -37,7 +37,7 @@ fn hash() -> String {
 #[test]
 fn each_route_serves_the_roles_that_the_manual_names_and_no_other() {
     let (_place, _node, users) = start();
-    let page = include_str!("../../../../../docs/concepts/security.md");
+    let page = include_str!("../../../../../docs/reference/access.md");
     let rows: Vec<_> =
         page.lines().skip_while(|it| !it.contains("user of the admin API")).collect();
     let document = users[0].ok("GET /openapi.json", "");
