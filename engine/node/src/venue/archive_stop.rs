@@ -1,8 +1,8 @@
 //! Keeps the venue from erasing records that no archive has.
 //!
 //! A node keeps all log that is in no member's archive. While its own archive fails or lags, it
-//! asks the others how far they are. Once that log is more than `archive.hold_mib`, the primary
-//! logs a stop of order entry, and later its end.
+//! asks the others how far they are. Once that log is more than `archive.hold_mib`, and no other
+//! member's archive works, the primary logs a stop of order entry, and later its end.
 //!
 //! Invariants: a stop is ended only if the audit trail shows that the last one is this module's. So
 //! any primary ends it, and an operator's stop stays, whether it came before or after.
@@ -17,6 +17,7 @@ use crate::observe::Examiner;
 use crate::observe::table_rows::Selection;
 use gavel_api::Problem;
 use gavel_api::model::{Archive, Note};
+use gavel_link::Flag;
 use gavel_pipeline::archive::HoldHandles;
 use gavel_session::reference_data::{AuditCause, Draft};
 use gavel_types::{KillScope, OperatorAction, RiskLimits, Stamp};
@@ -27,7 +28,7 @@ use std::time::Duration;
 const EVERY: Duration = Duration::from_millis(500);
 /// An archive that is further behind asks the others before its bound is near.
 const LAG_RECORDS_MAX: u64 = 100_000;
-/// A member answers with [`unbroken_part`].
+/// A member answers with its [`Progress`].
 const TOPIC: &[u8] = b"archived";
 /// The `request` of this module's notes in the audit trail.
 const REQUEST: &str = "archive";
@@ -37,10 +38,8 @@ const STOPPED: &str = "Order entry is stopped for the venue";
 struct ArchiveStop {
     handle: Arc<ReferenceDataHandle>,
     hold: HoldHandles,
-    /// For the status: no member can archive.
+    /// For the status: orders are refused, because no member can archive.
     stops_orders: Arc<AtomicBool>,
-    /// The commit index when this process first knew one.
-    first_commit: Option<u64>,
     /// The action that needed nothing more, and the venue's last change at that time.
     settled: Option<(OperatorAction, Option<Stamp>)>,
 }
@@ -51,8 +50,8 @@ pub(crate) fn start(
     hold: HoldHandles,
     stops_orders: Arc<AtomicBool>,
 ) -> std::io::Result<()> {
-    answer_peers(Arc::clone(&handle.examiner));
-    let mut own = ArchiveStop { handle, hold, stops_orders, first_commit: None, settled: None };
+    answer_peers(Arc::clone(&handle.examiner), hold.is_exceeded.clone());
+    let mut own = ArchiveStop { handle, hold, stops_orders, settled: None };
     let run = move || {
         loop {
             own.round();
@@ -62,66 +61,93 @@ pub(crate) fn start(
     std::thread::Builder::new().name("gavel-arch-stop".into()).spawn(run).map(drop)
 }
 
-fn answer_peers(examiner: Arc<Examiner>) {
+fn answer_peers(examiner: Arc<Examiner>, is_exceeded: Flag) {
     peer_rpc::answer(TOPIC, move |_| {
-        examiner.diagnosis.facts().archive.as_ref().map_or_else(Vec::new, unbroken_part)
+        let archive = examiner.diagnosis.facts().archive;
+        archive.map_or_else(Vec::new, |it| Progress::of(&it, is_exceeded.is_set()).to_bytes())
     });
 }
 
-/// The end of the archive's last gap, and its last record.
-fn unbroken_part(archive: &Archive) -> Vec<u8> {
-    let gap_end = archive.last_gap.as_ref().map_or(0, |gap| gap.last);
-    [gap_end, archive.index].map(u64::to_le_bytes).concat()
+/// How far a member's archive has come.
+#[derive(Clone, Copy, Debug)]
+struct Progress {
+    /// The last record of its last gap.
+    gap_end: u64,
+    last: u64,
+    /// It takes records, and holds back no more log than its bound.
+    works: bool,
 }
 
-/// The last record of a member's archive, if that goes on after `index` without a gap.
-fn continuation(answer: &[u8], index: u64) -> Option<u64> {
-    let ([gap_end, last], []) = answer.as_chunks() else { return None };
-    let [gap_end, last] = [*gap_end, *last].map(u64::from_le_bytes);
-    (gap_end..last).contains(&index).then_some(last)
+impl Progress {
+    fn of(archive: &Archive, is_exceeded: bool) -> Self {
+        Self {
+            gap_end: archive.last_gap.as_ref().map_or(0, |gap| gap.last),
+            last: archive.index,
+            works: archive.index > 0 && archive.error.is_none() && !archive.stalled && !is_exceeded,
+        }
+    }
+
+    fn to_bytes(self) -> Vec<u8> {
+        [self.gap_end, self.last, self.works.into()].map(u64::to_le_bytes).concat()
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let ([gap_end, last, works], []) = bytes.as_chunks() else { return None };
+        let [gap_end, last, works] = [*gap_end, *last, *works].map(u64::from_le_bytes);
+        Some(Self { gap_end, last, works: works != 0 })
+    }
+
+    /// The archive's last record, if it goes on after `index` without a gap.
+    fn continuation(self, index: u64) -> Option<u64> {
+        (self.gap_end..self.last).contains(&index).then_some(self.last)
+    }
 }
 
 impl ArchiveStop {
     fn round(&mut self) {
         let facts = self.handle.examiner.diagnosis.facts();
         let Some(archive) = facts.archive.filter(|_| !facts.is_stopping) else { return };
-        let Archive { index, lag_entries, error, stalled, .. } = archive;
         let is_exceeded = self.hold.is_exceeded.is_set();
-        let is_failing = error.is_some() || stalled;
-        if is_exceeded || is_failing || lag_entries > LAG_RECORDS_MAX {
-            let reached = self.archived_elsewhere(index.max(self.hold.elsewhere.at()));
-            reached.into_iter().for_each(|last| self.hold.elsewhere.raise(last));
+        let mut any_works = Progress::of(&archive, is_exceeded).works;
+        if !any_works || archive.lag_entries > LAG_RECORDS_MAX {
+            let covered = archive.index.max(self.hold.held_after.read());
+            let covered = covered.max(self.hold.elsewhere.at());
+            let others = self.others();
+            if let Some(last) = others.iter().filter_map(|it| it.continuation(covered)).max() {
+                self.hold.elsewhere.raise(last);
+            }
+            any_works |= others.iter().any(|it| it.works);
         }
-        let commit = self.handle.commit.read().index.0;
-        self.first_commit = self.first_commit.or((commit > 0).then_some(commit));
-        let is_covered = self.first_commit.is_some_and(|it| it <= self.hold.elsewhere.at());
-        let action = if is_exceeded {
-            OperatorAction::Stop
-        } else if is_covered || (!is_failing && index > 0) {
-            OperatorAction::Start
-        } else {
-            // After a restart the bound counts anew, which must not end a stop.
-            let is_stopped =
-                self.handle.examiner.look_up(Selection::Venue).is_ok_and(|it| it.stopped);
-            let is_own = is_stopped && self.is_own_stop().unwrap_or(false);
-            return self.stops_orders.store(is_own, Ordering::Relaxed);
+        // After a restart the bound counts anew, which must not end a stop.
+        let action = match (any_works, is_exceeded) {
+            (true, _) => Some(OperatorAction::Start),
+            (false, true) => Some(OperatorAction::Stop),
+            (false, false) => None,
         };
-        if self.handle.is_primary() && self.handle.has_reference_data() {
+        let steers = self.handle.is_primary() && self.handle.has_reference_data();
+        let action = action.filter(|_| steers);
+        match action {
             // After a failure, the next round tries again.
-            let _ = self.steer(action);
-        } else {
-            self.settled = None;
+            Some(action) => drop(self.steer(action)),
+            None => self.settled = None,
         }
-        self.stops_orders.store(action == OperatorAction::Stop, Ordering::Relaxed);
+        let stops_orders = action == Some(OperatorAction::Stop) || !any_works && self.has_stopped();
+        self.stops_orders.store(stops_orders, Ordering::Relaxed);
     }
 
-    /// The last record of the best archive among the others that goes on after `index`.
-    fn archived_elsewhere(&self, index: u64) -> Option<u64> {
+    /// The progress of the other members that answer.
+    fn others(&self) -> Vec<Progress> {
         let settings = &self.handle.start.settings;
-        let cluster = settings.cluster.as_ref()?;
-        let others = Others::of(&settings.data_dir, cluster, &settings.plan).ok()?;
-        let answers = others.ask(TOPIC, &[], LONG_PATIENCE);
-        answers.iter().filter_map(|(_, answer)| continuation(answer, index)).max()
+        let Some(cluster) = &settings.cluster else { return Vec::new() };
+        let others = Others::of(&settings.data_dir, cluster, &settings.plan);
+        let answers = others.iter().flat_map(|it| it.ask(TOPIC, &[], LONG_PATIENCE));
+        answers.filter_map(|(_, answer)| Progress::from_bytes(&answer)).collect()
+    }
+
+    /// True if a stop of this module's is in force.
+    fn has_stopped(&self) -> bool {
+        self.handle.examiner.look_up(Selection::Venue).is_ok_and(|it| it.stopped)
+            && self.is_own_stop().unwrap_or(false)
     }
 
     /// Logs the stop or its end, if that is due.
@@ -173,10 +199,12 @@ mod tests {
     #[test]
     fn an_archive_stands_in_for_another_only_from_the_end_of_its_last_gap() {
         let last_gap = Some(ArchiveGap { first: 1, last: 50, recorded: 0.0 });
-        let late = unbroken_part(&Archive { index: 90, last_gap, ..Archive::default() });
-        let found = [49, 50, 89, 90].map(|index| continuation(&late, index));
-        assert_eq!(found, [None, Some(90), Some(90), None]);
-        let whole = unbroken_part(&Archive { index: 1, ..Archive::default() });
-        assert_eq!([continuation(&whole, 0), continuation(&[], 0)], [Some(1), None]);
+        let sent = |archive| Progress::from_bytes(&Progress::of(&archive, false).to_bytes());
+        let late = sent(Archive { index: 90, last_gap, ..Archive::default() }).unwrap();
+        let found = [49, 50, 89, 90].map(|index| late.continuation(index));
+        assert_eq!((found, late.works), ([None, Some(90), Some(90), None], true));
+        let failing = sent(Archive { index: 1, stalled: true, ..Archive::default() }).unwrap();
+        assert_eq!((failing.continuation(0), failing.works), (Some(1), false));
+        assert!(Progress::from_bytes(&[]).is_none());
     }
 }

@@ -74,6 +74,8 @@ struct Links {
     needed: CounterWriter<SegmentNo>,
     /// To the shadow: requests for a snapshot.
     asks: CounterWriter,
+    /// For [`super::HoldHandles::held_after`], until that is published.
+    held_after: Option<CounterWriter>,
     /// The node's newest snapshot.
     snapshot: Watermark,
     /// The last record at which a majority had this node's digest; None on a single node.
@@ -95,11 +97,12 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
     ) -> (Self, ArchiveHandles) {
         assert!(plan.file_records <= FILE_RECORDS_MAX, "a reader has room for a file");
         let segment_bytes = node_plan.journal.segment_bytes;
-        let ArchiverEnds { fed, needed, asks, hold, confirmed } = node.shadow.feed_archive(
-            plan.feed_slots,
-            plan.hold_bytes / segment_bytes,
-            node.handles.applied.clone(),
-        );
+        let ArchiverEnds { fed, needed, asks, held_after, hold, confirmed } =
+            node.shadow.feed_archive(
+                plan.feed_slots,
+                plan.hold_bytes / segment_bytes,
+                node.handles.applied.clone(),
+            );
         let (status_in, status) = ring(STATUS_SLOTS);
         let (drain_in, drain) = flag();
         let snapshot = node.handles.snapshot.clone();
@@ -122,7 +125,15 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             snapshot_seen: None,
             status: ArchiveStatus::default(),
             reported: ArchiveStatus::default(),
-            links: Links { needed, asks, snapshot, confirmed, drain, status: status_in },
+            links: Links {
+                needed,
+                asks,
+                held_after: Some(held_after),
+                snapshot,
+                confirmed,
+                drain,
+                status: status_in,
+            },
         };
         (archiver, ArchiveHandles { status, drain: drain_in, hold })
     }

@@ -19,6 +19,7 @@ mod archiver;
 mod format;
 mod initial_config;
 mod newest_file_note;
+mod offline_append;
 mod read;
 mod record_source;
 mod writer;
@@ -27,6 +28,7 @@ pub use archiver::Archiver;
 pub use format::{FileKind, Gap, HASH_BYTES, Hash, Head, Header};
 pub use initial_config::Founding;
 pub use newest_file_note::Memo;
+pub use offline_append::Appender;
 pub use read::{BadFile, Reader};
 pub(crate) use record_source::Fed;
 
@@ -180,6 +182,8 @@ pub struct ArchiveHandles {
 /// The links with which the process decides what happens at [`ArchivePlan::hold_bytes`].
 #[derive(Debug)]
 pub struct HoldHandles {
+    /// When the node started, its log had nothing for the archive up to this index.
+    pub held_after: gavel_link::Counter,
     /// Other members have archived the records that this archive lacks, up to this index.
     pub elsewhere: CounterWriter,
     /// Set while more than `hold_bytes` of log wait only for some archive to have them.

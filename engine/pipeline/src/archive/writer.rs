@@ -142,6 +142,12 @@ impl<A: ArchiveFolder, C: Codec> Writer<A, C> {
         Ok((head, memo.map(|memo| memo.point)))
     }
 
+    /// The point of the log up to which the node has noted this folder as complete, if it can tell.
+    pub(super) fn archived_point(&mut self) -> Option<LogPoint> {
+        let memo = Memo::parse(&self.archive.files.load_memo().ok()??)?;
+        (memo.folder == self.author.folder).then_some(memo.point)
+    }
+
     /// Notes that the archive reaches `head`, and that the log is needed from `point` on.
     pub(super) fn remember(&mut self, head: &Head, point: LogPoint) -> Result<(), Trouble> {
         let number = head.header.number;

@@ -16,8 +16,8 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use gavel_contract::{
-    Codec, FileName, FileStore, LogReader, Machine, Now, OrderMachine, Outbox, SnapshotPlan,
-    StepResult, StoreFault,
+    Codec, FileName, FileStore, LogReader, Machine, Now, OrderMachine, Outbox, SegmentNo,
+    SnapshotPlan, StepResult, StoreFault,
 };
 use gavel_journal::recovery::LogPoint;
 use gavel_link::{LogPosition, Watermark};
@@ -58,6 +58,8 @@ pub(super) struct Following<M, R> {
     pub(super) trades: Option<TradeStore>,
     given: Given,
     kept: KeptList,
+    /// The log segment of the oldest snapshot that stays only for the archive.
+    oldest_held: Option<SegmentNo>,
     interval: Interval,
     /// A start could still replay the log from its first record.
     has_origin: bool,
@@ -151,6 +153,7 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
             trades,
             given: sizes.given.clone(),
             kept,
+            oldest_held: None,
             interval: Interval {
                 records: sizes.snapshot.every_records,
                 segment_bytes: sizes.segment_bytes,
@@ -301,6 +304,9 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         context: &mut Context<F, C>,
         report_server: &mut ReportServer,
     ) {
+        if self.oldest_held.is_some_and(|segment| !context.links.floor.holds(segment)) {
+            self.prune(context);
+        }
         let newest = self.kept.newest();
         // Take one request at a time, so that a later one does not postpone an earlier one.
         if self.wanted.is_none() && asked > self.asked {
@@ -407,8 +413,8 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         }
         self.kept.add(kept);
         self.tail.announce_point();
-        self.prune(context);
         self.publish(context);
+        self.prune(context);
         Ok(written)
     }
 
@@ -418,15 +424,32 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         Header { begins_log: self.scrubber.damage() == Some(Damage::Log), ..header }
     }
 
-    /// Removes the snapshots that are no longer kept. One that a member is fetching stays, unless
-    /// damage was found. Call it only once the newest snapshot's name is durable.
+    /// Removes the snapshots that are no longer kept. An undamaged one stays while a
+    /// member fetches it, or while its log is held for the archive, which may have to continue with it.
+    /// Call it only once the newest snapshot's name is durable.
     fn prune<F: FileStore, C: Codec>(&mut self, context: &mut Context<F, C>) {
-        let outcome = snapshot::list(&mut context.files).and_then(|found| {
-            let needed = context.needed.as_ref().filter(|_| self.scrubber.damage().is_none());
-            let stays =
-                |index| self.kept.contains(index) || needed.is_some_and(|it| it.is_fetched(index));
-            let mut spare = found.iter().filter(|index| !stays(**index));
-            spare.try_for_each(|index| context.files.remove(FileName::Snapshot(*index)))
+        let Context { files, needed, links, .. } = context;
+        let damage = self.scrubber.damage();
+        let is_sound = |index| match damage {
+            Some(Damage::Snapshot(bad)) => bad != index,
+            Some(Damage::Log) => false,
+            None => true,
+        };
+        self.oldest_held = None;
+        let outcome = snapshot::list(files).and_then(|found| {
+            for index in found.into_iter().filter(|index| !self.kept.contains(*index)) {
+                let may_hold = links.floor.hold.is_some() && is_sound(index);
+                let header = may_hold.then(|| snapshot::header(files, index).ok()).flatten();
+                let segment = header.map(|it| it.point.end.segment);
+                if let Some(segment) = segment.filter(|it| links.floor.holds(*it)) {
+                    self.oldest_held = Some(segment);
+                } else if damage.is_some()
+                    || !needed.as_ref().is_some_and(|it| it.is_fetched(index))
+                {
+                    files.remove(FileName::Snapshot(index))?;
+                }
+            }
+            Ok(())
         });
         if let Err(fault) = outcome {
             // A leftover file only costs disk space; the next snapshot tries again.

@@ -22,6 +22,7 @@ pub(crate) struct ArchiverEnds {
     pub(crate) fed: Fed,
     pub(crate) needed: CounterWriter<SegmentNo>,
     pub(crate) asks: CounterWriter,
+    pub(crate) held_after: CounterWriter,
     pub(crate) hold: HoldHandles,
     /// The last record at which a majority's state matched the shadow's; `None` on a single node.
     pub(crate) confirmed: Option<Counter>,
@@ -52,6 +53,7 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
         let (blocks_in, blocks) = ring(slots / 4);
         let (needed_in, needed) = counter();
         let (asks, asked) = counter();
+        let (held_after_in, held_after) = counter();
         let (elsewhere_in, elsewhere) = counter();
         let (is_exceeded_in, is_exceeded) = flag();
         let links = &mut self.context.links;
@@ -63,7 +65,8 @@ impl<M, R, F, C> Shadow<M, R, F, C> {
             fed: Fed { records, blocks, durable, commit, applied, marks },
             needed: needed_in,
             asks,
-            hold: HoldHandles { elsewhere: elsewhere_in, is_exceeded },
+            held_after: held_after_in,
+            hold: HoldHandles { held_after, elsewhere: elsewhere_in, is_exceeded },
             confirmed: self.context.auditor.as_ref().map(|it| it.confirmed.clone()),
         }
     }

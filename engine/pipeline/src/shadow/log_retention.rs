@@ -72,6 +72,11 @@ impl Floor {
         self.publish();
     }
 
+    /// True if log is held back for the archive, and this segment is kept.
+    pub(super) fn holds(&self, segment: SegmentNo) -> bool {
+        self.published.at() < self.of_snapshots && self.published.at() <= segment
+    }
+
     pub(super) fn publish(&mut self) {
         let most = self.of_snapshots;
         let at_start = self.at_start.unwrap_or(SegmentNo(0));

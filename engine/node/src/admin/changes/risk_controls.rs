@@ -68,6 +68,14 @@ impl Service {
         }
         let venue = self.look_up_scope(scope)?;
         let found = self.resolve(&venue, scope)?;
+        let archive = self.examiner.diagnosis.facts().archive;
+        if (action, scope) == (OperatorAction::Start, &Scope::Venue {})
+            && archive.is_some_and(|it| it.stops_orders)
+        {
+            let detail = "No member can archive the log, so order entry stays stopped. See `gavel \
+                          status`.";
+            return Err(Problem::conflict("storage", detail));
+        }
         let (changed, mut summary) = describe(action, &found)?;
         let cancels = matches!(action, OperatorAction::Kill | OperatorAction::MassCancel);
         let mut index = None;

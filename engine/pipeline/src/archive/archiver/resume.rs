@@ -36,16 +36,22 @@ pub(super) struct Search {
 impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A> {
     /// Reads the archive's head, and moves the log's reader to where the archive continues.
     pub(super) fn resume(&mut self, now: Now) -> Result<(), Trouble> {
-        let (head, noted) = self.writer.open()?;
-        if self.search.head != head.header.number {
-            self.search = Search { head: head.header.number, ..Search::default() };
-        }
-        let last = head.header.last;
         let first = self.source.first_segment()?;
         let segment_bytes = self.segment_bytes;
         let is_there = |point: &LogPoint| point.next_segment(segment_bytes) >= first;
         let mut snapshots = self.snapshots()?;
         snapshots.retain(|header| is_there(&header.point));
+        // Before the folder is read, which may fail or hang.
+        if let Some(mut held_after) = self.links.held_after.take() {
+            let noted = self.writer.archived_point().into_iter().chain([LogPoint::ORIGIN]);
+            let oldest = noted.filter(is_there).chain(snapshots.last().map(|it| it.point)).next();
+            held_after.raise(oldest.map_or(0, |point| point.last.index.0));
+        }
+        let (head, noted) = self.writer.open()?;
+        if self.search.head != head.header.number {
+            self.search = Search { head: head.header.number, ..Search::default() };
+        }
+        let last = head.header.last;
         let known = self.cursor.into_iter().chain(snapshots.iter().map(|header| header.point));
         let points = known.chain(noted).chain([LogPoint::ORIGIN]).filter(is_there);
         let leads_on = |index| index <= last.index && Some(index) > self.reseeded_at;
@@ -148,11 +154,27 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
 }
 
 /// True if the record `later` continues an archive, although the records between are gone: the
-/// head was written from this data directory, or by this cluster since it was last restored.
+/// head was written from this data directory or by this cluster, since the last restore.
 fn is_of_history(head: &Header, author: &Author, later: Stamp) -> bool {
     // An archive without a record has no term, and fits every history.
     let is_near =
         head.last.index == Index(0) || later.term.0.wrapping_sub(head.last.term.0) < TERMS_APART;
-    let is_of_cluster = author.cluster != 0 && author.cluster == head.cluster && is_near;
-    later.time >= head.last.time && (author.disk == head.disk || is_of_cluster)
+    let is_of_cluster = author.cluster != 0 && author.cluster == head.cluster;
+    is_near && later.time >= head.last.time && (author.disk == head.disk || is_of_cluster)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_types::{NodeId, Term};
+
+    #[test]
+    fn a_restored_data_directory_bridges_no_gap_in_the_archive_of_its_old_history() {
+        let stamp = |index, term| Stamp { index: Index(index), term: Term(term), time: Nanos(5) };
+        let author = Author { disk: 7, cluster: 0, node: NodeId(0), folder: 0 };
+        let mut head = Header::empty();
+        (head.disk, head.last) = (7, stamp(838, 3));
+        assert!(is_of_history(&head, &author, stamp(1_117, 4)));
+        assert!(!is_of_history(&head, &author, stamp(1_117, 1_800_000_000_000_000)));
+    }
 }
