@@ -14,16 +14,18 @@ pub enum DutyFault {
     ClockOff = 3,
     /// The order address is gone, or its interface is down or has no carrier.
     OrderLinkDown = 4,
-    /// A majority of the voters can no longer connect to the order address.
+    /// A majority of the voters cannot connect to the order address.
     OrdersUnreachable = 5,
     /// The shadow hangs or has stopped.
     ShadowStalled = 6,
     /// No line of a channel of the feed can send.
     FeedDown = 7,
+    /// The node leads, and each answer to its heartbeats comes after the lease that it would give.
+    NoLease = 8,
 }
 
 impl DutyFault {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::DiskFull,
         Self::StorageStalled,
         Self::TileStalled,
@@ -32,12 +34,15 @@ impl DutyFault {
         Self::OrdersUnreachable,
         Self::ShadowStalled,
         Self::FeedDown,
+        Self::NoLease,
     ];
 
     fn harm(self) -> Harm {
         match self {
             // With one of these a node does not lead at all (fitness.rs), so it is not compared.
             Self::DiskFull | Self::TileStalled | Self::ClockOff => Harm::None,
+            // Only a leader can have it, so any other member would seem healthier.
+            Self::NoLease => Harm::None,
             Self::FeedDown => Harm::NoFeed,
             Self::ShadowStalled => Harm::NoHistory,
             Self::StorageStalled | Self::OrderLinkDown | Self::OrdersUnreachable => Harm::NoTrading,

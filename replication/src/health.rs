@@ -26,13 +26,16 @@ pub const LOG_STALL_NS: u64 = 2_000_000_000;
 /// How long one write of the vote file may take.
 const VOTE_STALL_NS: u64 = 5_000_000_000;
 
+/// How long a leader may be without a lease.
+const LEASE_GAP_NS: u64 = 1_000_000_000;
+
 /// How long another member must be healthier before a leader that cannot trade hands over. A fault
 /// that all members share is found by each at a slightly different time.
 const URGENT_GRACE_NS: u64 = 200_000_000;
 /// The same for a leader whose clients can still trade.
 const GRACE_NS: u64 = 1_500_000_000;
 
-/// How long one order shows that clients still reach a leader which the members cannot reach.
+/// How long one request shows that clients still reach a leader which the members cannot reach.
 const CLIENTS_PRESENT_NS: u64 = 3_000_000_000;
 
 /// What a node's probes have found. It holds until the next results.
@@ -41,7 +44,7 @@ pub struct ProbeResults {
     pub faults: DutyFaults,
     /// The peers whose order addresses answer this node.
     pub reached: NodeSet,
-    /// The peers whose order addresses have answered this node before, and no longer do.
+    /// The peers whose order addresses do not answer this node.
     pub lost: NodeSet,
 }
 
@@ -77,11 +80,11 @@ impl HealthReport {
 struct Unreached {
     /// When it began (UTC).
     since: Nanos,
-    /// The last record that was searched for a client's order.
+    /// The last record that was searched for a client's request.
     searched: Index,
-    /// When an order last arrived in this time (monotone). The members have then lost the address,
+    /// When a request last arrived in this time (monotone). The members have then lost the address,
     /// and not the clients, who may be unable to reach any other member.
-    last_order: Option<Nanos>,
+    last_request: Option<Nanos>,
 }
 
 #[derive(Debug, Default)]
@@ -93,6 +96,7 @@ pub(crate) struct Health {
     hold: u64,
     log: StallCounter,
     vote: StallCounter,
+    lease: StallCounter,
     /// At a leader: the progress of each peer's log, and the peers that make none.
     peer_logs: [StallCounter; NODES_MAX],
     stalled_peers: NodeSet,
@@ -136,7 +140,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let vote_checks = self.health.vote.check(self.votes.seq(), !self.votes.are_settled());
         let is_stalled =
             self.is_stall(log_checks, LOG_STALL_NS) || self.is_stall(vote_checks, VOTE_STALL_NS);
+        let has_lapsed = self.lease_until.is_some_and(|until| until.boot <= self.now.boot);
+        let lease_checks = self.health.lease.check(0, has_lapsed);
         let mut faults = self.health.probed.faults;
+        faults.add_if(DutyFault::NoLease, self.is_stall(lease_checks, LEASE_GAP_NS));
         faults.add_if(DutyFault::DiskFull, self.fitness.is_disk_full);
         faults.add_if(DutyFault::StorageStalled, is_stalled);
         faults.add_if(DutyFault::TileStalled, self.fitness.is_tile_stalled());
@@ -153,30 +160,25 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         heartbeats * self.heartbeat_ns > limit_ns && heartbeats > self.fitness.stall_heartbeats
     }
 
-    /// True if a majority has lost this node's order address, and no orders arrive there.
+    /// True if a majority has lost this node's order address, and no client's request arrives there.
     fn is_unreachable(&mut self) -> bool {
         if !self.is_lost_by_majority() {
             self.health.unreached = None;
             return false;
         }
         let last = self.window.last();
-        let begun = Unreached { since: self.utc, searched: last, last_order: None };
+        let begun = Unreached { since: self.utc, searched: last, last_request: None };
         let mut unreached = self.health.unreached.unwrap_or(begun);
         if self.leads.is_some() && !planted!(self, ClientsIgnored) {
             let from = unreached.searched.next().max(self.window.first());
             let mut records = self.window.between(from, last).into_iter().flatten().flatten();
-            let has_new_order = records.any(|LogRecord { stamp, command }| {
-                // Before version 6 of the rules, a record has no receive time.
-                let arrived = if command.received.0 == 0 { stamp.time } else { command.received };
-                (command.enters() || command.alters()) && arrived > unreached.since
-            });
-            if has_new_order {
-                unreached.last_order = Some(self.mono);
+            if records.any(|record| is_request_since(record, unreached.since)) {
+                unreached.last_request = Some(self.mono);
             }
         }
         unreached.searched = last;
         self.health.unreached = Some(unreached);
-        unreached.last_order.is_none_or(|at| self.mono.since(at) > CLIENTS_PRESENT_NS)
+        unreached.last_request.is_none_or(|at| self.mono.since(at) > CLIENTS_PRESENT_NS)
     }
 
     /// True if a majority has lost this node's order address. One of them must still reach another
@@ -270,5 +272,27 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let ready = candidates.iter().filter(|node| self.has_caught_up(*node));
         ready.max_by_key(|node| (willing.has(*node), self.raft.peer(*node).map(|it| it.durable)))
+    }
+}
+
+/// True if the record is of a client's request that has arrived after this time (UTC).
+fn is_request_since(LogRecord { stamp, command }: &LogRecord, since: Nanos) -> bool {
+    // Before version 6 of the rules, a record has no receive time.
+    let arrived = if command.received.0 == 0 { stamp.time } else { command.received };
+    command.client_seq.0 > 0 && arrived > since
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_types::{Command, CommandKind, SeqNo, Stamp};
+
+    #[test]
+    fn a_quote_shows_that_clients_reach_the_leader_and_a_tick_does_not() {
+        let stamp = Stamp { time: Nanos(9), ..Stamp::default() };
+        let kind = CommandKind::MassQuote.code();
+        let quote = Command { kind, client_seq: SeqNo(1), received: Nanos(5), ..Command::tick() };
+        let shows = |command, since| is_request_since(&LogRecord { stamp, command }, Nanos(since));
+        assert!(shows(quote, 4) && !shows(quote, 5) && !shows(Command::tick(), 4));
     }
 }

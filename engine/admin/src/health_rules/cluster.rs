@@ -76,7 +76,7 @@ fn fitness(found: &mut HealthIssues, view: &Replication) {
         let summary = "Part of this node's log was damaged and is being fetched again.";
         let action = "Keep the other nodes up; check this disk. If all nodes run and none becomes \
                       the primary, stop them and merge their logs: `gavel data restore DIR1 NEW_DIR \
-                      --log DIR2 --log DIR3 --as-venue --closed`.";
+                      --log DIR2 --log DIR3 --as-venue`.";
         found.add(Critical, "log_repair", summary, action);
     }
     if let Some(why) = &view.impaired {

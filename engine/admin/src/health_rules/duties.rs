@@ -22,7 +22,7 @@ pub(super) fn check(found: &mut HealthIssues, view: &Replication) {
     }
     if !view.lost_order_addresses.is_empty() {
         let nodes = name_nodes(&view.lost_order_addresses);
-        let summary = format!("This node can no longer connect to the order address of {nodes}.");
+        let summary = format!("This node cannot connect to the order address of {nodes}.");
         let action = "Check the clients' network at both ends. If clients cannot reach the \
                       primary, run `gavel cluster transfer` there.";
         found.add(Warning, "order_address_lost", summary, action);
@@ -38,6 +38,10 @@ fn remedy(duty: &str) -> &'static str {
     match duty {
         FailedDuty::STORE => "Check the disk of the data directory, and the kernel's log.",
         "orders" => "Check the order address's interface, cable, switch and packet filters.",
+        "lease" => {
+            "Set cluster.lease_ms to twice the round trip between the voters plus three heartbeats, \
+             and election_ms to twice that, on every member."
+        }
         "shadow" => "Check the disk and the node's events. Restart the node if the disk is sound.",
         "feed" => "Check the feed's interfaces and routes, and the host's packet filter.",
         "clock" => "Check what sets this host's clock.",

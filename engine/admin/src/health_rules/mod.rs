@@ -67,6 +67,10 @@ pub fn failures(status: &Status, kind: ProbeKind) -> Vec<HealthIssue> {
         | (ProbeKind::Ready, "stopping" | "maintenance" | "taking_over")
         | (ProbeKind::Ready, "joining" | "leaving" | "catching_up") => true,
         (ProbeKind::Ready, "history_fetching") => !status.replication.primary,
+        // A load balancer may keep the order port closed until the node is ready.
+        (ProbeKind::Ready, "duty_failed") => {
+            status.replication.failed_duties.iter().any(|it| it.code != "orders_unreachable")
+        }
         (ProbeKind::Ready | ProbeKind::Healthy, _) => issue.severity == Critical,
         (ProbeKind::Live | ProbeKind::Primary, _) => false,
     };

@@ -1,6 +1,7 @@
 //! Tests of the health rules.
 
 use super::*;
+use gavel_api::model::FailedDuty;
 use gavel_api::model::{AgentLoad, ClusterMember, Link, Peer};
 
 /// Applies a change to the status of a healthy single node, and returns which of the probes live,
@@ -60,6 +61,19 @@ fn only_a_standby_that_gets_history_is_not_ready_for_it() {
     };
     assert!(!is_ready("history_fetching", false) && is_ready("history_fetching", true));
     assert!(is_ready("history_missing", false) && is_ready("trades_evicted", false));
+}
+
+#[test]
+fn a_node_whose_order_port_a_load_balancer_keeps_closed_is_ready_and_not_healthy() {
+    let fails = |code: &str| {
+        let duty = FailedDuty { duty: "orders".into(), code: code.into(), cause: String::new() };
+        let replication = Replication { failed_duties: vec![duty], ..Replication::default() };
+        let mut status = Status { replication, ..Status::default() };
+        assess(&mut status, 1.0);
+        let fails = |kind| failures(&status, kind).iter().any(|it| it.code == "duty_failed");
+        [ProbeKind::Ready, ProbeKind::Healthy].map(fails)
+    };
+    assert_eq!(["orders_unreachable", "order_link_down"].map(fails), [[false, true], [true; 2]]);
 }
 
 /// The cluster as node 1 of three sees it, given its member state and its links to nodes 2 and 3.

@@ -149,7 +149,7 @@ documents! {
         /// The other voters could not acknowledge orders if this member stopped.
         #[serde(default)]
         pub indispensable: bool,
-        /// The running members to whose order addresses this node can no longer connect.
+        /// The running members to whose order addresses this node cannot connect.
         #[serde(default)]
         pub lost_order_addresses: Vec<u8>,
         /// The voters whose clocks are beyond `cluster.clock_offset_ms_max` from this node's.

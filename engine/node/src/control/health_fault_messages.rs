@@ -20,8 +20,12 @@ fn describe(fault: DutyFault) -> FailedDuty {
             ("orders", "its order address is gone, or its interface is down or has no carrier")
         }
         DutyFault::OrdersUnreachable => {
-            ("orders", "the other members can no longer connect to its order address")
+            ("orders", "the other members cannot connect to its order address")
         }
+        DutyFault::NoLease => (
+            "lease",
+            "it can answer no client, because the voters answer it after its lease has ended",
+        ),
         DutyFault::ShadowStalled => ("shadow", "its shadow hangs or has stopped"),
         DutyFault::FeedDown => ("feed", "a channel of its feed has no line that can send"),
     };

@@ -1,14 +1,21 @@
-//! A cluster of real processes whose members have host names, and whose key is changed.
+//! A cluster of real processes whose members have host names or are far apart, and whose key is changed.
 
 use crate::members::while_trading;
 use crate::rule::{binary, cluster, trade, wait};
 use crate::{gavel, place};
+use gavel_command::pause::pause;
+use gavel_io::free_ports::free_address;
 use gavel_lab::Signal;
 use gavel_lab::cluster::PrivateCluster;
 use gavel_lab::node::{PrivateNode, Setup};
 use gavel_node::control::{Answer, Request, ask};
-use std::fs;
+use std::io::{Read, Write};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
+use std::process::Output;
+use std::sync::mpsc;
+use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 fn issues(data: &Path) -> Option<Vec<String>> {
     let Ok(Answer::HealthIssues(found)) = ask(data, Request::HealthIssues) else { return None };
@@ -22,35 +29,94 @@ fn await_health(dir: &Path) {
     }
 }
 
-#[test]
-fn members_with_host_names_form_a_cluster_and_redirect_clients() {
-    let place = place();
-    let dir = place.path();
+/// Starts three members whose addresses are host names. `route` gives the address by which the
+/// others reach one that listens at its argument. Returns the nodes and their order addresses.
+fn start_by_name(
+    dir: &Path,
+    timing: &str,
+    route: impl Fn(SocketAddr) -> SocketAddr,
+) -> ([PrivateNode; 3], [SocketAddr; 3]) {
     fs::create_dir(dir.join("nodes")).unwrap();
     assert!(gavel(dir, &["cluster", "key", "cluster.key"]).status.success());
-    let at = [(); 6].map(|()| gavel_io::free_ports::free_address().unwrap());
+    let [orders, listen] = [(); 2].map(|()| [(); 3].map(|()| free_address().unwrap()));
+    let reached = listen.map(route);
     let entry = |id: usize| {
-        let address = at[id + 2].port();
-        let orders = at[id - 1].port();
+        let address = reached[id - 1].port();
+        let orders = orders[id - 1].port();
         format!("{{ id = {id}, address = 'localhost:{address}', orders = 'localhost:{orders}' }}")
     };
     let small = fs::read_to_string(dir.join("small.toml")).unwrap();
     let key = dir.join("cluster.key");
     let peers = [1, 2, 3].map(entry).join(", ");
-    let _nodes = [1, 2, 3].map(|id| {
+    let nodes = [1, 2, 3].map(|id| {
         let data = dir.join(format!("nodes/node-{id}"));
         let config = data.with_extension("toml");
-        let listen = if id == 2 { at[id + 2].to_string() } else { String::new() };
-        let section = format!("name = 'v'\nnode = {id}\nkey = {key:?}\nlisten = '{listen}'");
+        let own = listen[id - 1];
+        let own = if id == 2 || own != reached[id - 1] { own.to_string() } else { String::new() };
+        let section = format!("name = 'v'\nnode = {id}\nkey = {key:?}\nlisten = '{own}'\n{timing}");
         fs::write(&config, format!("{small}[cluster]\n{section}\npeers = [{peers}]\n")).unwrap();
         let setup =
             Setup { data: Some(data), config: Some(config), reuses_log: true, ..Setup::default() };
-        PrivateNode::spawn_as(binary(), &setup, Some(at[id - 1])).unwrap()
+        PrivateNode::spawn_as(binary(), &setup, Some(orders[id - 1])).unwrap()
     });
-    await_health(dir);
-    for (session, only) in (1..).zip(&at[..3]) {
-        assert_eq!(trade(vec![*only], session, 1).len(), 1);
+    (nodes, orders)
+}
+
+#[test]
+fn members_with_host_names_form_a_cluster_and_redirect_clients() {
+    let place = place();
+    let (_nodes, orders) = start_by_name(place.path(), "", |own| own);
+    await_health(place.path());
+    for (session, only) in (1..).zip(orders) {
+        assert_eq!(trade(vec![only], session, 1).len(), 1);
     }
+}
+
+/// A relay to `node` that adds 44 ms to each round trip.
+fn far_away(node: SocketAddr) -> SocketAddr {
+    fn carry(mut from: TcpStream, mut to: TcpStream) {
+        to.set_nodelay(true).unwrap();
+        let (line, arrivals) = mpsc::channel();
+        thread::spawn(move || {
+            let mut bytes = [0; 4_096];
+            while let Ok(count @ 1..) = from.read(&mut bytes) {
+                let due = Instant::now() + Duration::from_millis(22);
+                let _ = line.send((due, bytes[..count].to_vec()));
+            }
+        });
+        thread::spawn(move || {
+            let _ = arrivals.iter().try_for_each(|(due, bytes)| {
+                pause(due.saturating_duration_since(Instant::now()));
+                to.write_all(&bytes)
+            });
+            let _ = to.shutdown(Shutdown::Both);
+        });
+    }
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    thread::spawn(move || {
+        for near in listener.incoming().flatten() {
+            let Ok(far) = TcpStream::connect(node) else { continue };
+            carry(near.try_clone().unwrap(), far.try_clone().unwrap());
+            carry(far, near);
+        }
+    });
+    address
+}
+
+#[test]
+fn distant_voters_say_that_the_lease_is_too_short_and_trade_with_the_manuals() {
+    let [short, long] = [place(), place()];
+    let nodes = start_by_name(short.path(), "election_ms = 600", far_away);
+    wait("the primary names its lease", &mut || {
+        let status = |id| gavel(short.path(), &["status", "--admin", &format!("nodes/node-{id}")]);
+        let names_it = |it: Output| String::from_utf8_lossy(&it.stdout).contains("lease_ms");
+        [1, 2, 3].into_iter().map(status).any(names_it).then_some(())
+    });
+    drop(nodes);
+    let (_nodes, orders) =
+        start_by_name(long.path(), "lease_ms = 120\nelection_ms = 240", far_away);
+    assert_eq!(trade(orders.into(), 1, 3).len(), 3);
 }
 
 /// Reloads one node, and waits until it has read the key file for the `nth` time.

@@ -1,7 +1,4 @@
 //! Probes order addresses: this node's by its interface, and each peer's by connecting to it.
-//!
-//! Invariants: only an address that has worked can be lost. One that a firewall or an address
-//! translation has always hidden from the members may still serve clients.
 
 use super::checks_in;
 use gavel_io::feed_sockets::{ADDRESS_MISSING, link_fault};
@@ -17,8 +14,6 @@ const UNANSWERED_MAX: u64 = 4;
 /// How long a lost address must answer again before it counts as reached. After a failure of the
 /// whole network, the first address to return would otherwise put the others in the wrong.
 const RETURN_CHECKS: u64 = checks_in(Duration::from_secs(3));
-/// An address that has never answered is tried in each check for this long, and then this rarely.
-const HIDDEN_CHECKS: u64 = checks_in(Duration::from_secs(10));
 
 #[derive(Default)]
 pub(super) struct OwnAddressProbe {
@@ -46,9 +41,7 @@ pub(super) struct PeerAddressProbes(BTreeMap<(NodeId, SocketAddr), Target>);
 impl PeerAddressProbes {
     /// Probes the order addresses of the peers that run.
     pub(super) fn check(&mut self, peers: &[(NodeId, SocketAddr)]) -> ProbeResults {
-        for (_, absent) in self.0.iter_mut().filter(|(peer, _)| !peers.contains(peer)) {
-            *absent = Target { has_answered: absent.has_answered, ..Target::default() };
-        }
+        self.0.retain(|peer, _| peers.contains(peer));
         let mut results = ProbeResults::default();
         for &(node, address) in peers {
             let target = self.0.entry((node, address)).or_default();
@@ -67,7 +60,6 @@ impl PeerAddressProbes {
 struct Target {
     /// The attempts since the last answer, oldest first. A late answer to any of them counts.
     attempts: VecDeque<PortProbe>,
-    has_answered: bool,
     unanswered: u64,
     /// How many more answers a lost address must give.
     returning_checks: u64,
@@ -75,7 +67,7 @@ struct Target {
 
 impl Target {
     fn is_lost(&self) -> bool {
-        self.has_answered && self.unanswered >= UNANSWERED_MAX
+        self.unanswered >= UNANSWERED_MAX
     }
 
     /// Begins the next attempt. True if an earlier one has been answered.
@@ -83,7 +75,6 @@ impl Target {
         let is_answered = self.attempts.iter().any(PortProbe::is_answered);
         if is_answered {
             self.attempts.clear();
-            self.has_answered = true;
             self.unanswered = 0;
             self.returning_checks = self.returning_checks.saturating_sub(1);
         } else if !self.attempts.is_empty() {
@@ -92,13 +83,10 @@ impl Target {
         if self.is_lost() {
             self.returning_checks = RETURN_CHECKS;
         }
-        let is_hidden = !self.has_answered && self.unanswered > HIDDEN_CHECKS;
-        if !is_hidden || self.unanswered.is_multiple_of(HIDDEN_CHECKS) {
-            if self.attempts.len() as u64 == UNANSWERED_MAX {
-                self.attempts.pop_front();
-            }
-            self.attempts.extend(PortProbe::begin(address));
+        if self.attempts.len() as u64 == UNANSWERED_MAX {
+            self.attempts.pop_front();
         }
+        self.attempts.extend(PortProbe::begin(address));
         is_answered
     }
 }
@@ -109,16 +97,16 @@ mod tests {
     use std::net::TcpListener;
 
     #[test]
-    fn only_an_address_that_has_answered_can_be_lost() {
+    fn an_address_is_lost_while_it_does_not_answer_even_if_it_never_has() {
         let node = NodeId(2);
         let address = gavel_io::free_ports::free_address().unwrap();
         let mut probes = PeerAddressProbes::default();
         let mut check = || probes.check(&[(node, address)]);
-        assert!((0..3 * HIDDEN_CHECKS).all(|_| check() == ProbeResults::default()));
+        assert!((0..=UNANSWERED_MAX).any(|_| check().lost.has(node)));
         let listener = TcpListener::bind(address).unwrap();
-        assert!((0..100 * HIDDEN_CHECKS).any(|_| check().reached.has(node)));
+        assert!((0..10_000).any(|_| check().reached.has(node)));
         drop(listener);
-        assert!((0..100 * HIDDEN_CHECKS).any(|_| check().lost.has(node)));
+        assert!((0..10_000).any(|_| check().lost.has(node)));
         probes.check(&[]);
         assert!(probes.check(&[(node, address)]).lost.is_empty(), "a restart begins a new count");
     }
