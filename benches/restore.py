@@ -40,7 +40,7 @@ PIPELINE = 16
 def restore(rig: Rig, data: str, *flags: str) -> tuple[float, int, dict[str, Any]]:
     """Restores the archive: the seconds, the peak memory (MiB) and the answer."""
     shutil.rmtree(rig.folder / data, ignore_errors=True)
-    line = [rig.gavel, "data", "restore", "archive", data, "--as-venue", "--closed", "--json"]
+    line = [rig.gavel, "data", "restore", "archive", data, "--as-venue", "--json"]
     began = time.monotonic()
     verb = subprocess.Popen([*line, *flags], cwd=rig.folder, stdout=subprocess.PIPE)
     assert verb.stdout

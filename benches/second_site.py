@@ -119,7 +119,7 @@ def measure(sites: Sites) -> dict[str, Any]:
     began = time.monotonic()
     learner.terminate()
     learner.wait()
-    kept = sites.ask(f"cluster switch-site node-{LEARNER} --name sites")["index"]
+    kept = sites.ask(f"cluster switch-site node-{LEARNER} --name sites --open")["index"]
     sites.start(LEARNER)
     until("the second site serves", lambda: sites.succeeds(f"cluster status node-{LEARNER}"))
     trade = [*sites.far, sites.gavel, "trade", "--connect", address(LEARNER, 9010)]

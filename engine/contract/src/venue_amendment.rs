@@ -167,6 +167,8 @@ pub struct SymbolState {
     pub is_blocked: bool,
     /// True under a recovery halt, during which `phase` is the one that the symbol would have.
     pub has_recovery_halt: bool,
+    /// True while the whole venue is closed after a recovery.
+    pub is_venue_closed: bool,
     pub quarantine: Quarantine,
     /// True in a call that ends by itself.
     pub has_timed_call: bool,

@@ -66,7 +66,7 @@ impl<M: OrderMachine> Machine for Sessioned<M> {
         self.restore_sessions(from)?;
         self.machine.restore(from)?;
         self.await_expiries();
-        self.review_quarantine();
+        self.review_halts();
         if self.has_feed() {
             self.feed.restore(self.feed_works_in_steps(), from)?;
         }
@@ -541,9 +541,7 @@ impl<M: OrderMachine> Sessioned<M> {
         body: &Body<'_>,
         out: &mut impl Outbox,
     ) -> StepResult {
-        if !self.take_seq(record, out)
-            || self.has_quarantine && self.refuses_quarantined(record, out)
-        {
+        if !self.take_seq(record, out) || self.may_be_halted && self.refuses_halted(record, out) {
             return StepResult::Done;
         }
         let session = &self.sessions[record.command.session.0 as usize];

@@ -62,7 +62,7 @@ pub mod symbol_move;
 mod tests;
 
 pub use feed::{FeedCheck, FeedStatus};
-pub use rollbacks::{Break, Poison, REPEATED_KINDS, ROLLED_BACK_NOTE, Rollback, VOID_NOTE};
+pub use rollbacks::{Break, Poison, ROLLED_BACK_NOTE, Rollback, VOID_NOTE, void_blocks};
 pub use sessions::timers::TICK_NS;
 
 use alloc::vec::Vec;
@@ -289,8 +289,8 @@ pub struct Sessioned<M> {
     staged: Option<alloc::boxed::Box<feed::Staged>>,
     term_runs: Vec<TermRun>,
     rollbacks: rollbacks::Rollbacks,
-    /// False only if no symbol is quarantined. It is not saved.
-    has_quarantine: bool,
+    /// False only if the venue is open, and nothing is quarantined or blocked. It is not saved.
+    may_be_halted: bool,
     applied: Index,
     pause: Option<Pause>,
     #[cfg(feature = "mutate")]
@@ -327,7 +327,7 @@ impl<M: OrderMachine> Sessioned<M> {
             order_quotas: OrderQuotas::new(places),
             term_runs: Vec::with_capacity(TERM_RUNS_MAX),
             rollbacks: rollbacks::Rollbacks::new(),
-            has_quarantine: false,
+            may_be_halted: false,
             applied: Index(0),
             pause: None,
             #[cfg(feature = "mutate")]

@@ -157,6 +157,8 @@ features! {
     Tls since 7,
     /// By default, an auction's imbalance messages count displayed quantities only.
     DisplayedImbalances since 7,
+    /// A closed venue refuses orders and quotes first, and a void blocks those of its sender.
+    ClosedRefusals since 7,
 }
 
 impl RulesVersion {

@@ -4,11 +4,11 @@
 //! Not here: the copying and its checks (gavel-node).
 
 use crate::journal::period::When;
+use crate::opening::Opening;
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Context, Result};
 use gavel_node::backup::{self, Counts, LostControls, Manifest, Rebuilt, Request, Restored};
-use gavel_node::closed_venue_marker::OPEN_WARNING;
 use gavel_node::offline::Moment;
 use gavel_node::venue_identity::{self, FILE as IDENTITY};
 use gavel_text::printable;
@@ -44,7 +44,8 @@ pub(crate) struct BackupArgs {
     identity. Exit status 1 if the backup is damaged."
 )]
 pub(crate) struct RestoreArgs {
-    /// A backup, an archive, or the data directory of a stopped node. It is not changed.
+    /// A backup, an archive, or the data directory of a stopped node. With --as-venue, an archive
+    /// gains the kept records that it lacks; nothing else is changed.
     source: PathBuf,
     /// The data directory to fill: new or empty. Run as root, the files get its owner.
     #[arg(required_unless_present_any = ["check", "dry_run"])]
@@ -67,10 +68,10 @@ pub(crate) struct RestoreArgs {
     dry_run: bool,
     /// Only prove that the backup restores, in a directory under TMPDIR.
     #[arg(long, conflicts_with_all = ["data_dir", "archive", "log", "until", "config", "dry_run"])]
+    #[arg(conflicts_with_all = ["closed", "open"])]
     check: bool,
-    /// Start closed: firms can log on and cancel, but nothing matches until `gavel venue open`.
-    #[arg(long, conflicts_with = "check")]
-    closed: bool,
+    #[command(flatten)]
+    opening: Opening,
     /// This copy is the venue now. Otherwise its node uses no archive, feed or directory.
     #[arg(long, conflicts_with = "check")]
     as_venue: bool,
@@ -145,9 +146,6 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     if args.as_venue {
         carry_identity(args, data)?;
     }
-    if args.as_venue && !args.closed {
-        eprintln!("gavel: WARNING: {OPEN_WARNING}");
-    }
     if !args.as_venue {
         eprintln!(
             "gavel: without --as-venue this copy is a rehearsal: its node writes no archive, sends \
@@ -158,6 +156,9 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     if !args.json {
         println!("Start the node. In a cluster, start all others with empty data directories.");
         println!("A venue with assets refuses withdrawals until `gavel ledger reconcile`.");
+        if !gavel_node::force_single_node::is_directory_node(data) {
+            args.opening.print_next_step();
+        }
         println!(
             "Before that, set again each freeze and kill switch that was made after this state."
         );
@@ -184,7 +185,7 @@ fn with_progress<T>(args: &RestoreArgs, work: impl FnOnce(&Request) -> T) -> T {
         until: args.until.map_or(Moment::END, |when| when.0.until),
         config: args.config.clone(),
         is_venue: args.as_venue,
-        is_closed: args.closed,
+        is_closed: args.opening.is_closed(),
         progress,
     });
     bar.finish_and_clear();

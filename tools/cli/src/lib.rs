@@ -26,6 +26,7 @@ mod ledger;
 mod limits;
 mod lookups;
 mod manual;
+mod opening;
 mod postmortem;
 mod private_file;
 #[cfg(test)]

@@ -48,7 +48,7 @@ pub(crate) fn run(args: &VoidArgs) -> Result<Outcome> {
             "session": found.session,
             "instrument": found.instrument.as_ref().map(|(_, name)| name),
             "frozen": found.quarantine == Quarantine::Frozen,
-            "rollback": found.has_reported,
+            "rollback": true,
             "closed": args.closed || found.closes_venue.is_some(),
             "later_records": found.later_records,
             "changed": !args.dry_run,
@@ -73,16 +73,16 @@ fn print(found: &Diagnosis, args: &VoidArgs) {
         None if found.record.command.kind == CommandKind::Transfer.code() => {
             println!("No instrument is at fault. Each repeat of the transfer is refused.");
         }
-        None if found.blocks_repeats() => {
-            println!(
-                "No instrument is at fault. The session's requests of that kind are refused until \
-                 `gavel venue open --sessions`."
-            );
-        }
+        None if found.blocks_repeats => println!("No instrument is at fault."),
         None => println!("No instrument is at fault, so tell the sender not to repeat it."),
     }
     if found.quarantine == Quarantine::Frozen {
         println!("Its orders cannot be cancelled until then. Opening it cancels them all.");
+    }
+    if found.blocks_repeats {
+        println!(
+            "The session's requests of that kind are refused until `gavel venue open --sessions`."
+        );
     }
     match found.closes_venue {
         Some(Closure::LostControl) => {
@@ -98,14 +98,10 @@ fn print(found: &Diagnosis, args: &VoidArgs) {
     if args.closed || found.closes_venue.is_some() {
         println!("The venue is closed until `gavel venue open`.");
     }
-    if found.has_reported {
-        println!(
-            "A report of the record may have left, so this is a rollback. FIX sessions must \
-             confirm it, and withdrawals wait for `gavel ledger reconcile`."
-        );
-    } else {
-        println!("Nothing that was acknowledged is lost.");
-    }
+    println!(
+        "A member may have answered the record, so this is a rollback. FIX sessions must confirm \
+         it, and withdrawals wait for `gavel ledger reconcile`."
+    );
     if args.dry_run {
         println!("This was a dry run: nothing is changed.");
     } else {

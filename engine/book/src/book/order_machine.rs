@@ -226,6 +226,7 @@ impl VenueMachine for Book {
             phase: self.intended_phase(place),
             is_blocked: is_blocked || self.has_halt_cause(place),
             has_recovery_halt: halt.is_on,
+            is_venue_closed: self.is_closed(),
             quarantine: halt.quarantine,
             has_timed_call: book.guards.after_call().is_some() || halt.has_timed_call,
             expires: book.rules.contract.expires,

@@ -219,6 +219,7 @@ impl VenueMachine for ReferenceBook {
             phase: put_off.map_or(self.coming_phase(symbol), |it| it.phase),
             is_blocked: self.killed || self.stopped || known.killed || self.has_halt_cause(symbol),
             has_recovery_halt: put_off.is_some(),
+            is_venue_closed: self.recovery.is_closed,
             quarantine: self.quarantine(symbol),
             has_timed_call: put_off.map_or(known.guards.call_ends.0 != 0, |it| it.is_timed),
         })

@@ -38,7 +38,7 @@ fn obstacle(path: &Path) -> Option<String> {
     if backup::is_unfinished(path) {
         let name = path.display();
         return Some(format!(
-            "the restore into {name} has not finished. Wait for it, or empty the directory and restore again"
+            "the restore into {name} has not finished. Wait for it, or run it again"
         ));
     }
     if backup::is_backup(path) {

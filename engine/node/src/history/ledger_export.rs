@@ -7,6 +7,13 @@ use gavel_pipeline::trades::{Trade, TransferRecord};
 use gavel_session::Rollback;
 use gavel_types::Transfer;
 
+/// A numbered transfer under the text id that stands for its sender and number, and that text. A
+/// lost transfer whose number has left its sender's window is entered again like this.
+pub(crate) fn under_text_id(numbered: &Transfer) -> (Transfer, String) {
+    let text = format!("{}#{}", numbered.id.as_str(), numbered.number);
+    (Transfer { id: Transfer::id_of(&text), number: 0, ..*numbered }, text)
+}
+
 /// What an export of the ledger has in its rows.
 #[derive(Clone, Debug, Default)]
 pub struct LedgerExport {
@@ -34,6 +41,14 @@ impl LedgerExport {
         Rows::new(format, if self.lists_transfers { TRANSFER_COLUMNS } else { POSTING_COLUMNS })
     }
 
+    /// True if the export asks for the sender, and the number, that a transfer's text id stands for.
+    fn names_reentered(&self, asked: &Transfer) -> bool {
+        let Some(sender) = self.id.as_ref().filter(|_| asked.is_reentry) else { return false };
+        let number = self.number.or_else(|| asked.id.as_str().rsplit_once('#')?.1.parse().ok());
+        let numbered = |number| Transfer { id: Transfer::id_of(sender), number, ..*asked };
+        number.is_some_and(|it| under_text_id(&numbered(it)).0.id == asked.id)
+    }
+
     /// Adds what the export has of a stored row, and of the transfer that ends with it. Returns
     /// false if that is nothing.
     pub(crate) fn add(
@@ -45,6 +60,7 @@ impl LedgerExport {
         let is_named = |it: &TransferRecord| {
             self.id.as_ref().is_none_or(|id| Transfer::id_of(id) == it.asked.id)
                 && self.number.is_none_or(|number| number == it.asked.number)
+                || self.names_reentered(&it.asked)
         };
         if !transfer.map_or(!self.has_only_transfers(), is_named) {
             return false;

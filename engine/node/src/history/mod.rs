@@ -31,3 +31,4 @@ pub use fix_identity_tracker::{FixOrders, report_files};
 pub use gavel_api::model::RowFormat;
 pub use gavel_venue::Amount;
 pub use ledger_export::LedgerExport;
+pub(crate) use ledger_export::under_text_id;

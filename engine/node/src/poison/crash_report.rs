@@ -21,7 +21,7 @@ const NAME: &str = "failed-record.json";
 
 /// What to do about a failure that voiding cannot end.
 pub(crate) const RESTORE_ADVICE: &str = "If it recurs at every node, go back to a time before it \
-    with `gavel data restore DIR NEW-DIR --until TIME --as-venue --closed`";
+    with `gavel data restore DIR NEW-DIR --until TIME --as-venue`";
 
 /// The probe of the machine that recovery fills, and that the executor then takes over.
 static EXECUTOR: LazyLock<Arc<ApplyProbe>> = LazyLock::new(Arc::default);

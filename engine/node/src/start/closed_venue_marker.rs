@@ -11,20 +11,16 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 const NAME: &str = "start-closed";
-/// The file of a venue that was recovered without `--closed`.
+/// The file of a venue that was recovered with `--open`.
 const OPEN: &str = "start-open";
 
-/// The warning for an operator who recovers a venue without `--closed`.
-pub const OPEN_WARNING: &str = "without --closed, the venue trades as soon as it starts, with \
-    orders that may have been cancelled since. Funded instruments wait for `gavel ledger \
-    reconcile`.";
-
-/// Says whether the next history that begins in this data directory starts closed.
+/// Says whether the next history that begins in this data directory starts closed. A directory node
+/// has no market to close.
 ///
 /// # Errors
 /// If the directory cannot be written.
 pub fn set(data: &Path, is_closed: bool) -> io::Result<()> {
-    if is_closed {
+    if is_closed && !crate::disk::node_kind::is_hosted(data) {
         Identity::require_closed_start(data).map_err(|why| io::Error::other(why.to_string()))?;
         return replace(&data.join(NAME), b"", Care::Durable);
     }
@@ -53,7 +49,7 @@ pub(super) fn follow(settings: &mut Settings) -> Result<(), String> {
     if settings.plan.starts_closed && rules_max.is_some_and(|it| !it.has(Feature::RecoveryHalts)) {
         return Err(format!(
             "a venue can start closed only from version {} of the matching rules on: raise \
-             cluster.matching_rules_max",
+             cluster.matching_rules_max, or recover it with --open",
             Feature::RecoveryHalts.since()
         ));
     }

@@ -165,7 +165,7 @@ pub fn decide(
 ) -> Result<()> {
     let index = diagnosis.record.stamp.index;
     let restore = format!(
-        "Run `gavel data restore {} NEW-DIR --until {} --as-venue --closed` instead",
+        "Run `gavel data restore {} NEW-DIR --until {} --as-venue` instead",
         data.display(),
         index.0 - 1
     );
@@ -176,11 +176,10 @@ pub fn decide(
     );
     ensure!(!has_later_members(data, index), "the members have changed since. {restore}");
     let symbol = diagnosis.instrument.as_ref().map(|(symbol, _)| *symbol).unwrap_or_default();
-    let failure = gavel_session::Poison {
-        symbol,
-        quarantine: diagnosis.quarantine,
-        has_reported: diagnosis.has_reported,
-    };
+    // A member with another build may have finished the record and answered it, and cannot always
+    // be asked.
+    let failure =
+        gavel_session::Poison { symbol, quarantine: diagnosis.quarantine, is_rollback: true };
     let closes_venue = request.closes_venue || diagnosis.closes_venue.is_some();
     let decision = Decision(failure.void(&diagnosis.record, closes_venue));
     let mut views = (0..ATTEMPTS).map(|_| PeerView::ask(data, settings, LONG_PATIENCE));

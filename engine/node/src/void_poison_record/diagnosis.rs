@@ -9,7 +9,7 @@ use gavel_config::Settings;
 use gavel_contract::{Applying, Machine, Outbox};
 use gavel_journal::LogPoint;
 use gavel_pipeline::Given;
-use gavel_session::REPEATED_KINDS;
+use gavel_session::void_blocks;
 use gavel_types::{
     AdminStart, Body, CommandKind, Feature, Index, LogRecord, Quarantine, Report, SessionUuid,
     SymbolId, Term, TradingPhase,
@@ -17,8 +17,7 @@ use gavel_types::{
 use gavel_venue::VenueState;
 use std::fmt;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::mpsc;
 
 /// A record at which this build fails.
 #[derive(Clone, Debug)]
@@ -31,9 +30,8 @@ pub struct Diagnosis {
     /// The instrument in which the record fails, with its name.
     pub instrument: Option<(SymbolId, String)>,
     pub quarantine: Quarantine,
-    /// True if the record makes a report before it fails, which a client may have got, or if it
-    /// announces a rollback. Voiding it is then a rollback.
-    pub has_reported: bool,
+    /// True if the void makes the venue refuse the sender's later requests of the same kind.
+    pub blocks_repeats: bool,
     /// Why the other instruments must not trade on without an operator's word.
     pub closes_venue: Option<Closure>,
     /// How many records follow it in this log. None of them was answered.
@@ -48,17 +46,8 @@ pub enum Closure {
     ClosedStart,
     /// The record is an operator's, and may be a kill switch or a halt.
     LostControl,
-    /// The void is a rollback, which keeps FIX sessions from cancelling their live orders.
+    /// A void is a rollback, which keeps FIX sessions from cancelling their live orders.
     FixOrders,
-}
-
-impl Diagnosis {
-    /// True if the void makes the venue refuse the sender's later requests of the same kind.
-    #[must_use]
-    pub fn blocks_repeats(&self) -> bool {
-        let kind = CommandKind::from_code(self.record.command.kind);
-        self.instrument.is_none() && kind.is_some_and(|it| REPEATED_KINDS.contains(&it))
-    }
 }
 
 impl fmt::Display for Diagnosis {
@@ -123,8 +112,6 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
             end.last.index
         )
     })?;
-    let has_reported = Arc::new(AtomicBool::new(false));
-    let mut out = NotesReports(Arc::clone(&has_reported));
     let (reached, before) = mpsc::channel();
     let settings = settings.clone();
     let replayed = guarded_replay::run(move || {
@@ -139,7 +126,7 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
         let venue = VenueState::of(&machine, &settings.plan.book.symbols);
         reached.send((venue, session)).expect("the caller waits");
         Given::of(&settings.plan).admit(&record, &mut machine).map_err(|why| anyhow!("{why}"))?;
-        machine.apply_whole(&record, &mut out);
+        machine.apply_whole(&record, &mut DiscardsAfterEncoding);
         Ok(())
     });
     let Err(error) = replayed else {
@@ -158,20 +145,21 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
         record.command.parse(),
         Ok(Body::AdminStart(start)) if start.incarnation & AdminStart::CLOSED != 0
     );
-    let has_reported = has_reported.load(Ordering::Acquire) || begins_rollback;
     let closures = [
         (Closure::ClosedStart, begins_rollback && asks_closed),
         (Closure::LostControl, may_be_control(&record)),
-        (Closure::FixOrders, has_reported && venue.has_fix_orders()),
+        (Closure::FixOrders, venue.has_fix_orders()),
     ];
     let symbol = at.symbol.filter(|symbol| venue.symbol_settings(*symbol).is_some());
+    let quarantine = symbol.map_or(Quarantine::None, |it| quarantine(it, &record, &at, &venue));
+    let kind = CommandKind::from_code(record.command.kind);
     Ok(Diagnosis {
         record,
         how,
         session: session.map(|(uuid, key_id)| name_of(uuid, key_id, &venue)),
         instrument: symbol.map(|symbol| (symbol, venue.label(symbol))),
-        quarantine: symbol.map_or(Quarantine::None, |it| quarantine(it, &record, &at, &venue)),
-        has_reported,
+        quarantine,
+        blocks_repeats: kind.is_some_and(|it| void_blocks(it, quarantine, venue.rules)),
         closes_venue: closures.into_iter().find_map(|(why, holds)| holds.then_some(why)),
         later_records: end.last.index.0 - index.0,
         can_be_voided: venue.rules.has(Feature::RecoveryHalts),
@@ -216,18 +204,15 @@ fn quarantine(
     }
 }
 
-/// Notes that there was a report, in a place that outlives the replay.
-struct NotesReports(Arc<AtomicBool>);
+/// Takes reports and the feed's messages, in whose encoding the failure may lie, and drops them.
+struct DiscardsAfterEncoding;
 
-impl Outbox for NotesReports {
-    // The failure may lie in the encoding of the feed.
+impl Outbox for DiscardsAfterEncoding {
     const KEEPS_MESSAGES: bool = true;
 
     fn free(&self) -> usize {
         usize::MAX
     }
 
-    fn push(&mut self, _: Report) {
-        self.0.store(true, Ordering::Release);
-    }
+    fn push(&mut self, _: Report) {}
 }

@@ -17,8 +17,8 @@ use gavel_contract::{BadState, OrderMachine, Outbox, Quote, StateSink, StateSour
 use gavel_types::limits::{BURST, QUOTE_ENTRIES_MAX};
 use gavel_types::{
     Account, BusinessRejectReason, CancelReason, ClOrdId, Command, Feature, LogRecord, MassQuote,
-    MassQuoteAck, Nanos, NewOrder, Price, Qty, Quarantine, QuoteEntries, QuoteEntry,
-    QuoteRejectReason, QuoteSide, RejectedMessage, SessionSlot, Side, Stamp, quote_option,
+    MassQuoteAck, Nanos, NewOrder, Price, Qty, QuoteEntries, QuoteEntry, QuoteRejectReason,
+    QuoteSide, RejectedMessage, SessionSlot, Side, Stamp, quote_option,
 };
 use gavel_wire::client::refusal;
 use zerocopy::{IntoBytes, TryFromBytes};
@@ -241,7 +241,7 @@ impl<M: OrderMachine> Sessioned<M> {
 
     /// Why no request may reach an entry's symbol, if that is so. It then has no quotes.
     fn closure_of(&self, entry: &QuoteEntry) -> Option<QuoteRejectReason> {
-        if self.has_quarantine && self.quarantine(entry.symbol) != Quarantine::None {
+        if self.may_be_halted && self.refuses_entry(entry.symbol) {
             return Some(QuoteRejectReason::ExchangeClosed);
         }
         let is_away = self.move_state(entry.symbol).0 != MoveState::Open;

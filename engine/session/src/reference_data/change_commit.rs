@@ -256,8 +256,8 @@ impl<M: OrderMachine> Sessioned<M> {
             self.set_firm_quotas();
         }
         self.give_back(stamp);
-        if self.has_quarantine {
-            self.review_quarantine();
+        if self.may_be_halted {
+            self.review_halts();
             self.await_expiries();
         }
         if of_keys {

@@ -1,5 +1,5 @@
-//! Keeps a session from repeating a voided request that no instrument is to blame for. Programs
-//! repeat logons and queries by themselves, and each repeat would reach the same bug.
+//! Keeps a session from repeating a voided request where no quarantine does. Programs repeat
+//! logons, queries, orders and quotes by themselves, and each repeat would reach the same bug.
 //!
 //! Invariants: a block holds for one kind of request of one session, until an operator ends it.
 //! Limits: [`BLOCKED_MAX`].
@@ -9,8 +9,8 @@ use super::bounded_list::BoundedList;
 use crate::Sessioned;
 use gavel_contract::{OrderMachine, Outbox};
 use gavel_types::{
-    Body, BusinessRejectReason, Command, CommandKind, EstablishmentRejectCode, LogRecord,
-    NegotiationRejectCode, SessionUuid,
+    Body, BusinessRejectReason, Command, CommandKind, EstablishmentRejectCode, Feature, LogRecord,
+    NegotiationRejectCode, Quarantine, RulesVersion, SessionUuid,
 };
 use gavel_wire::client::refusal;
 use zerocopy::{FromBytes, Immutable, IntoBytes};
@@ -19,7 +19,7 @@ use zerocopy::{FromBytes, Immutable, IntoBytes};
 const BLOCKED_MAX: usize = 64;
 
 /// The kinds of request that programs send at each connection. A FIX Logon is logged as a memo.
-pub const REPEATED_KINDS: [CommandKind; 7] = [
+const REPEATED_KINDS: [CommandKind; 7] = [
     CommandKind::Negotiate,
     CommandKind::Establish,
     CommandKind::Memo,
@@ -28,6 +28,20 @@ pub const REPEATED_KINDS: [CommandKind; 7] = [
     CommandKind::Limits,
     CommandKind::MarketData,
 ];
+
+/// True if the void of a request makes the venue refuse its sender's later ones of that kind. The
+/// quarantine of one instrument does not end a bug that orders or quotes reach in any.
+#[must_use]
+pub fn void_blocks(kind: CommandKind, quarantine: Quarantine, rules: RulesVersion) -> bool {
+    let has_quarantine = quarantine != Quarantine::None;
+    match kind {
+        CommandKind::MassQuote => rules.has(Feature::ClosedRefusals),
+        CommandKind::NewOrder | CommandKind::Replace => {
+            has_quarantine && rules.has(Feature::ClosedRefusals)
+        }
+        _ => !has_quarantine && REPEATED_KINDS.contains(&kind),
+    }
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, FromBytes, IntoBytes, Immutable)]
 #[repr(C)]
@@ -40,11 +54,9 @@ pub(crate) struct Block {
 pub(crate) type BlockedRequests = BoundedList<Block, BLOCKED_MAX>;
 
 impl BlockedRequests {
-    /// Blocks a session's requests of this kind, if it is one of [`REPEATED_KINDS`].
+    /// Blocks a session's requests of this kind.
     pub(super) fn block(&mut self, session: SessionUuid, kind: CommandKind) {
-        if REPEATED_KINDS.contains(&kind) {
-            self.push(Block { session, kind: kind.code() });
-        }
+        self.push(Block { session, kind: kind.code() });
     }
 }
 
@@ -55,13 +67,17 @@ impl<M: OrderMachine> Sessioned<M> {
         command.logon().or(in_slot.map(|session| session.uuid))
     }
 
+    pub(super) fn is_blocked_request(&self, command: &Command) -> bool {
+        let block = self.sender_of(command).map(|session| Block { session, kind: command.kind });
+        block.is_some_and(|it| self.rollbacks.blocked_requests.contains(&it))
+    }
+
     /// Refuses a blocked request before any other check. False if the request may go on.
     #[cold]
     #[inline(never)]
     pub(crate) fn refuses_blocked(&mut self, record: &LogRecord, out: &mut impl Outbox) -> bool {
         let LogRecord { stamp, command } = record;
-        let Some(session) = self.sender_of(command) else { return false };
-        if !self.rollbacks.blocked_requests.contains(&Block { session, kind: command.kind }) {
+        if !self.is_blocked_request(command) {
             return false;
         }
         match command.parse() {

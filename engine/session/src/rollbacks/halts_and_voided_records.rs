@@ -5,6 +5,7 @@
 //! can begin one, so no failover and no client can.
 //! Not here: what a recovery halt does to an instrument (the book).
 
+use super::blocked_requests::void_blocks;
 use super::voided_transfers::VoidedTransfers;
 use crate::Sessioned;
 use crate::reference_data::AuditText;
@@ -25,8 +26,8 @@ pub struct Poison {
     /// The instrument in which it has failed, unless `quarantine` is `None`.
     pub symbol: SymbolId,
     pub quarantine: Quarantine,
-    /// True if it has made a report, so that voiding it is a rollback.
-    pub has_reported: bool,
+    /// False only in the voids of release 0.5.0, which could claim that no client had a report.
+    pub is_rollback: bool,
 }
 
 impl Poison {
@@ -64,7 +65,7 @@ impl Poison {
             None => Command::void(SessionSlot::NONE, SeqNo(0), &body),
         };
         let variant = 2 * self.quarantine.code() + u8::from(closes_venue);
-        let term = stamp.term.after_void(!self.has_reported, variant);
+        let term = stamp.term.after_void(!self.is_rollback, variant);
         LogRecord { stamp: Stamp { term, ..*stamp }, command }
     }
 }
@@ -98,9 +99,10 @@ impl<M: OrderMachine> Sessioned<M> {
         note.add(format_args!("{VOID_NOTE}{}, at which the engine failed.", stamp.index));
         if let Some(kind) = CommandKind::from_code(void.kind) {
             note.add(format_args!(" Its kind was {kind:?}."));
-            if void.quarantine == Quarantine::None {
+            if void_blocks(kind, void.quarantine, self.regime.rules) {
                 let sender = self.sender_of(&record.command).unwrap_or(void.logon);
                 self.rollbacks.blocked_requests.block(sender, kind);
+                self.may_be_halted = true;
             }
         }
         if self.take_seq(record, out) {
@@ -114,7 +116,6 @@ impl<M: OrderMachine> Sessioned<M> {
         }
         if void.quarantine != Quarantine::None {
             self.halt(stamp, HaltCause::Poison(void.symbol, void.quarantine));
-            self.has_quarantine = true;
             note.add(format_args!(" Instrument {} is halted.", void.symbol));
         }
         if void.closes_venue {
@@ -127,6 +128,7 @@ impl<M: OrderMachine> Sessioned<M> {
     fn halt(&mut self, stamp: Stamp, cause: HaltCause) {
         let progress = self.machine.amend(stamp, &Amendment::RecoveryHalt(cause), &mut Discard);
         assert!(progress == StepResult::Done, "a recovery halt changes no order");
+        self.may_be_halted |= cause != HaltCause::Unreconciled;
         // The feed needs no event: a new history begins a new session of it.
         match cause {
             HaltCause::Poison(symbol, _) => {
@@ -142,31 +144,44 @@ impl<M: OrderMachine> Sessioned<M> {
         self.machine.symbol_state(symbol).map_or(Quarantine::None, |it| it.quarantine)
     }
 
-    /// Finds out whether requests must be checked for a quarantine.
-    pub(crate) fn review_quarantine(&mut self) {
-        let mut symbols = (0..).map_while(|nth| self.machine.nth_symbol(nth));
-        let has_any = symbols.any(|symbol| self.quarantine(symbol) != Quarantine::None);
-        self.has_quarantine = has_any;
+    /// True if no order or quote may reach a symbol.
+    pub(crate) fn refuses_entry(&self, symbol: SymbolId) -> bool {
+        self.machine.symbol_state(symbol).is_some_and(|it| {
+            it.quarantine != Quarantine::None
+                || it.is_venue_closed && self.has(Feature::ClosedRefusals)
+        })
     }
 
-    /// Refuses a request for a quarantined instrument before any other check, since its sender may
-    /// be repeating the poison record. False if the request may go on.
+    /// Finds out whether requests must be checked for a halt. Only a symbol can tell that the venue
+    /// is open.
+    pub(crate) fn review_halts(&mut self) {
+        let symbols = (0..).map_while(|nth| self.machine.nth_symbol(nth));
+        let mut states = symbols.filter_map(|it| self.machine.symbol_state(it)).peekable();
+        let may_be_halted = !self.rollbacks.blocked_requests.is_empty()
+            || M::HAS_VENUE && states.peek().is_none()
+            || states.any(|it| it.is_venue_closed || it.quarantine != Quarantine::None);
+        self.may_be_halted = may_be_halted;
+    }
+
+    /// Refuses an order of a closed venue or a blocked session, and a request for a quarantined
+    /// instrument, before any other check, since its sender may be repeating the poison record.
+    /// False if it may go on.
     #[cold]
     #[inline(never)]
-    pub(crate) fn refuses_quarantined(
-        &mut self,
-        record: &LogRecord,
-        out: &mut impl Outbox,
-    ) -> bool {
+    pub(crate) fn refuses_halted(&mut self, record: &LogRecord, out: &mut impl Outbox) -> bool {
         let command = &record.command;
+        if self.is_blocked_request(command) {
+            self.refuse(record, &refusal(command, BusinessRejectReason::Other), out);
+            return true;
+        }
         let Some((symbol, body)) = command.symbol().zip(command.parse().ok()) else { return false };
         match (self.quarantine(symbol), body) {
+            (_, Body::NewOrder(order)) if self.refuses_entry(symbol) => {
+                self.reject_order(record, order, OrderRejectReason::ExchangeClosed, out);
+            }
             (Quarantine::None, _)
             | (Quarantine::CancelOnly, Body::Cancel(_) | Body::OrderStatus(_)) => return false,
             (_, Body::MarketData(query)) if InstrumentQuery::of(query).is_some() => return false,
-            (_, Body::NewOrder(order)) => {
-                self.reject_order(record, order, OrderRejectReason::ExchangeClosed, out);
-            }
             _ => self.refuse(record, &refusal(command, BusinessRejectReason::Other), out),
         }
         true

@@ -18,7 +18,7 @@ mod halts_and_voided_records;
 mod leader_change_time_gaps;
 mod voided_transfers;
 
-pub use blocked_requests::REPEATED_KINDS;
+pub use blocked_requests::void_blocks;
 pub use halts_and_voided_records::{Poison, VOID_NOTE};
 pub use leader_change_time_gaps::Break;
 

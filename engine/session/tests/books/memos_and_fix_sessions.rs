@@ -149,7 +149,7 @@ fn disabling_a_fix_session_sets_off_no_cancel_on_disconnect() {
 /// Voids the next record, which no instrument is to blame for.
 fn void(venue: &mut Cluster, command: Command) {
     let stamp = Stamp { index: venue.fast.applied().next(), term: venue.term, time: venue.now };
-    let poison = Poison { symbol: SymbolId(0), quarantine: Quarantine::None, has_reported: false };
+    let poison = Poison { symbol: SymbolId(0), quarantine: Quarantine::None, is_rollback: false };
     let void = poison.void(&LogRecord { stamp, command }, false);
     venue.term = void.stamp.term;
     venue.apply(void.command);

@@ -44,7 +44,7 @@ impl Cluster {
         let number = self.fast.sessions()[slot.0 as usize].expected_seq;
         let stamp = Stamp { index: self.fast.applied().next(), term: self.term, time: self.now };
         let command = Command::new_order(slot, number, &order(99, Buy, 5, 0));
-        let poison = Poison { symbol: SYMBOL, quarantine, has_reported: false };
+        let poison = Poison { symbol: SYMBOL, quarantine, is_rollback: false };
         let void = poison.void(&LogRecord { stamp, command }, false);
         self.heard();
         self.term = void.stamp.term;
@@ -77,6 +77,8 @@ fn a_closed_venue_takes_cancels_and_no_orders_until_it_is_opened() {
     venue.enter(2, order(1, Sell, 6, 0));
     venue.start_closed(RESTORED);
     assert_eq!(venue.try_order(2, order(2, Sell, 5, 0)), ["2: ExchangeClosed"]);
+    let for_others = NewOrder { account: Account(77), ..order(7, Sell, 5, 0) };
+    assert_eq!(venue.try_order(2, for_others), ["2: ExchangeClosed"], "no other check is first");
     venue.send(2, cancel_all(MassActionScope::AllOrders));
     assert_eq!(venue.heard()[0], "2: canceled MassAction");
     venue.must(|draft| draft.open(None, false));
@@ -169,13 +171,15 @@ fn the_feed_owes_no_cross_for_a_call_that_a_closed_start_has_cut_off() {
 }
 
 #[test]
-fn a_voided_request_is_rejected_once_and_only_its_instrument_stands_still() {
+fn a_voided_order_is_rejected_once_and_only_its_instrument_and_its_sender_stand_still() {
     let mut venue = in_auction();
     venue.now = Nanos(20 * SECOND);
     assert_eq!(venue.void_order(Quarantine::CancelOnly), ["1: Other 0"]);
     assert!(venue.fast.rollbacks().is_empty());
-    assert_eq!(venue.try_order(1, order(2, Buy, 5, 0)), ["1: ExchangeClosed"]);
-    assert_eq!(venue.try_order(1, NewOrder { symbol: OTHER, ..order(3, Buy, 5, 0) }), ["1: new"]);
+    assert_eq!(venue.try_order(2, order(8, Buy, 5, 0)), ["2: ExchangeClosed"]);
+    let elsewhere = NewOrder { symbol: OTHER, ..order(9, Buy, 5, 0) };
+    assert_eq!(venue.try_order(1, elsewhere), ["1: Other 0"]);
+    assert_eq!(venue.try_order(2, elsewhere), ["2: new"]);
     venue.send(2, cancel_all(MassActionScope::Security));
     assert_eq!(venue.heard()[0], "2: canceled MassAction");
     venue.must(|draft| draft.open(Some(SYMBOL), false));

@@ -13,7 +13,7 @@ use gavel_api::Problem;
 use gavel_api::client::encode;
 use gavel_api::model::{Asset, BalanceFilter, LedgerSummary, RowFormat};
 use serde_json::{Value, json};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum AssetVerb {
@@ -63,9 +63,9 @@ pub(crate) struct BalanceArgs {
     /// Only the balances of frozen accounts.
     #[arg(long)]
     frozen: bool,
-    /// Read an order archive's folder, and no node.
+    /// Read an order archive's folder, and no node. Repeat it to read several together.
     #[arg(long, value_name = "DIR", conflicts_with = "stale")]
-    archive: Option<PathBuf>,
+    archive: Vec<PathBuf>,
     /// With --archive: at the end of this date in UTC, as YYYY-MM-DD.
     #[arg(long, value_name = "DAY", requires = "archive")]
     day: Option<String>,
@@ -127,8 +127,8 @@ pub(crate) fn audit(args: &AuditArgs) -> Result<Outcome> {
 pub(crate) fn list(what: &str, args: &BalanceArgs) -> Result<Outcome> {
     let BalanceArgs { account, asset, firm, owing, read: ReadArgs { stale, connection }, .. } =
         args;
-    if let Some(folder) = &args.archive {
-        return list_archived(what, folder, args);
+    if !args.archive.is_empty() {
+        return list_archived(what, args);
     }
     let format = if connection.json { "jsonl" } else { "csv" };
     let mut path = format!("/admin/ledger/{what}?format={format}&stale={stale}&owing={owing}");
@@ -166,7 +166,7 @@ pub(crate) fn list(what: &str, args: &BalanceArgs) -> Result<Outcome> {
     Ok(Outcome::Success)
 }
 
-fn list_archived(what: &str, folder: &Path, args: &BalanceArgs) -> Result<Outcome> {
+fn list_archived(what: &str, args: &BalanceArgs) -> Result<Outcome> {
     let filter = BalanceFilter {
         account: args.account,
         asset: args.asset.clone(),
@@ -176,7 +176,8 @@ fn list_archived(what: &str, folder: &Path, args: &BalanceArgs) -> Result<Outcom
         lists_reservations: what == "reservations",
     };
     let format = if args.read.connection.json { RowFormat::Jsonl } else { RowFormat::Csv };
-    let (rows, index) = archive::ledger::balances(folder, args.day.as_deref(), &filter, format)?;
+    let (rows, index) =
+        archive::ledger::balances(&args.archive, args.day.as_deref(), &filter, format)?;
     match format {
         RowFormat::Jsonl => {
             println!(r#"{{"index":{index},"{what}":[{}]}}"#, rows.trim_end().replace('\n', ","))

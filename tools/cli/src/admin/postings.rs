@@ -74,11 +74,9 @@ pub(crate) fn run(PostingArgs { selection, format, source }: &PostingArgs) -> Re
         return print(selection, false, (format, source));
     }
     ensure!(selection.id.is_none(), "a journal needs all postings: leave out --id, or take CSV");
-    match &source.archive {
-        Some(folder) => {
-            archive::ledger::journal(folder, (selection.day.as_deref(), source.partial))
-        }
-        None => journal(selection, source),
+    match &source.archive[..] {
+        [] => journal(selection, source),
+        folders => archive::ledger::journal(folders, (selection.day.as_deref(), source.partial)),
     }
 }
 
@@ -100,10 +98,10 @@ fn print(
     // What a look-up finds is right even if the source lacks other days, of which it warns.
     let mut source = source.clone();
     source.partial |= export.is_look_up();
-    let Listed { has_rows, is_complete } = if let Some(folder) = &source.archive {
+    let Listed { has_rows, is_complete } = if !source.archive.is_empty() {
         let format = if source.json { "json" } else { format };
         let period = (selection.day.as_deref(), source.partial);
-        archive::ledger::rows(folder, period, (&export, name), format)?
+        archive::ledger::rows(&source.archive, period, (&export, name), format)?
     } else {
         let args = ExportArgs { day: None, symbol: None, format: format.into(), source };
         let mut reader = Reader::new(&args, name, None)?;

@@ -102,9 +102,10 @@ pub(super) struct SourceArgs {
     /// goes on. Default: $GAVEL_ADMIN, the node in ./gavel-data or /var/lib/gavel, 127.0.0.1:8080.
     #[arg(long, value_name = "URL|DIR", value_delimiter = ',')]
     admin: Vec<String>,
-    /// Read an order archive's folder, and no node. Without --day: all days.
+    /// Read an order archive's folder, and no node. Repeat it to read several together. Without
+    /// --day: all days.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["admin", "stale"])]
-    pub(super) archive: Option<PathBuf>,
+    pub(super) archive: Vec<PathBuf>,
     #[command(flatten)]
     pub(super) user: UserArgs,
     /// Print all rows as one line of JSON.
@@ -128,8 +129,8 @@ pub(crate) fn run(verb: &TradeVerb) -> Result<Outcome> {
             return post(change, &format!("trades/{trade}/bust"), json!({}));
         }
     };
-    if let Some(dir) = &args.source.archive {
-        return archive::trades::run(dir, (export, query), args.source.json.then_some(name));
+    if let folders @ [_, ..] = &args.source.archive[..] {
+        return archive::trades::run(folders, (export, query), args.source.json.then_some(name));
     }
     let always = args.path(name);
     let first = always.clone() + &parameter("day", &query.day) + &parameter("after", &query.after);

@@ -10,10 +10,10 @@ use gavel_node::balance_rows::render;
 use gavel_node::history::{
     Bookkeeper, LedgerExport, date, parse_date, replay_postings, replay_until,
 };
-use gavel_node::offline::{History, Played, StoredArchive};
+use gavel_node::offline::{History, Played};
 use gavel_session::Sessioned;
 use gavel_types::TradingDay;
-use std::path::Path;
+use std::path::PathBuf;
 
 /// Prints lines as they are, or as the items of a JSON array.
 struct Printer {
@@ -52,12 +52,12 @@ fn all_balances(machine: &Sessioned<Book>) -> Result<String> {
     Ok(render(machine, &BalanceFilter::default(), RowFormat::Jsonl)?)
 }
 
-fn open(folder: &Path, day: Option<&str>) -> Result<(History, Option<TradingDay>)> {
+fn open(folders: &[PathBuf], day: Option<&str>) -> Result<(History, Option<TradingDay>)> {
     let day = day.filter(|it| *it != "all").map(|text| {
         parse_date(text)
             .with_context(|| format!("an archive has no day {text:?}: write YYYY-MM-DD or all"))
     });
-    Ok((History::Archive(StoredArchive::open(folder)?), day.transpose()?))
+    Ok((History::of_archives(folders)?, day.transpose()?))
 }
 
 fn warn_of_end(played: &Played) {
@@ -70,24 +70,24 @@ fn warn_of_end(played: &Played) {
 
 /// The rows at the end of a day or of the archive, and the last record that counts.
 pub(crate) fn balances(
-    folder: &Path,
+    folders: &[PathBuf],
     day: Option<&str>,
     filter: &BalanceFilter,
     format: RowFormat,
 ) -> Result<(String, u64)> {
-    let (history, day) = open(folder, day)?;
+    let (history, day) = open(folders, day)?;
     let played = replay_until(&history, day).inspect(warn_of_end)?;
     Ok((render(&played.end.machine, filter, format)?, played.end.last.index.0))
 }
 
 /// Prints an export as csv, jsonl, or json under the key `name`. Returns true if it has any row.
 pub(crate) fn rows(
-    folder: &Path,
+    folders: &[PathBuf],
     (day, is_partial): (Option<&str>, bool),
     (export, name): (&LedgerExport, &str),
     format: &str,
 ) -> Result<Listed> {
-    let (history, day) = open(folder, day)?;
+    let (history, day) = open(folders, day)?;
     let is_csv = format == "csv";
     let rows = if is_csv { RowFormat::Csv } else { RowFormat::Jsonl };
     let mut printer = Printer { is_array: format == "json", lines: 0 };
@@ -104,8 +104,11 @@ pub(crate) fn rows(
 }
 
 /// Prints postings as a journal for hledger.
-pub(crate) fn journal(folder: &Path, (day, is_partial): (Option<&str>, bool)) -> Result<Outcome> {
-    let (history, day) = open(folder, day)?;
+pub(crate) fn journal(
+    folders: &[PathBuf],
+    (day, is_partial): (Option<&str>, bool),
+) -> Result<Outcome> {
+    let (history, day) = open(folders, day)?;
     let mut journal = Journal::new();
     let postings = (&LedgerExport::default(), RowFormat::Jsonl);
     let played = replay_postings(&history, (day, is_partial), postings, &mut journal)?;

@@ -5,18 +5,18 @@ use crate::progress;
 use anyhow::{Context, Result, ensure};
 use gavel_api::model::{Export, TradeQuery};
 use gavel_node::history::ArchivedTrades;
-use gavel_node::offline::{History, StoredArchive};
+use gavel_node::offline::History;
 use serde_json::json;
-use std::path::Path;
+use std::path::PathBuf;
 
-/// Prints trades, positions or a summary from the archive in `folder`, in the same format as from a
-/// node. With `--json`, `field` is the name of the JSON field that holds the rows.
+/// Prints trades, positions or a summary from the archives in `folders`, in the same format as from
+/// a node. With `--json`, `field` is the name of the JSON field that holds the rows.
 pub(crate) fn run(
-    folder: &Path,
+    folders: &[PathBuf],
     (export, query): (Export, TradeQuery),
     field: Option<&str>,
 ) -> Result<Outcome> {
-    let history = History::Archive(StoredArchive::open(folder)?);
+    let history = History::of_archives(folders)?;
     let is_partial = query.is_partial;
     let spool = tempfile::tempfile().context("cannot make a temporary file: set TMPDIR")?;
     let trades = progress::during("replaying", || {
@@ -30,7 +30,10 @@ pub(crate) fn run(
     );
     if !missing.is_empty() {
         let lacks = format!("the archive lacks {}", missing.join(", "));
-        ensure!(is_partial, "{lacks}. Read another member's, or accept that with --partial");
+        ensure!(
+            is_partial,
+            "{lacks}. Add the venue's other archives with --archive, or accept that with --partial"
+        );
         eprintln!(
             "gavel: {lacks}. Their trades are left out. Busts may be missing too, so a trade that \
              counts here may have been busted."

@@ -6,6 +6,7 @@
 //! default. It does not count while other nodes are seen to serve.
 //! Not here: recording the decision (gavel-node, `alone`).
 
+use crate::opening::Opening;
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_command::order_port_probe::serving_primary;
@@ -30,10 +31,8 @@ pub(crate) struct AloneArgs {
     /// for if left out.
     #[arg(long, value_name = "NAME")]
     pub name: Option<String>,
-    /// Start closed: firms can log on, list and cancel, but nothing matches until `gavel venue
-    /// open`.
-    #[arg(long)]
-    pub closed: bool,
+    #[command(flatten)]
+    opening: Opening,
     /// Print one line of JSON.
     #[arg(long)]
     pub json: bool,
@@ -96,6 +95,7 @@ fn leave(
     }
     let typed =
         (!dry_run).then(|| member.name.clone().map_or_else(|| ask(&asked), Ok)).transpose()?;
+    let has_market = !force_single_node::is_directory_node(&member.dir);
     let obstacle = survivor.as_ref().and_then(obstacle);
     match (typed, &obstacle) {
         (Some(_), Some(why)) => bail!("{why}. Nothing is changed"),
@@ -107,12 +107,15 @@ fn leave(
         let answer = serde_json::json!({
             "cluster": asked.cluster, "stopped": asked.others, "changed": !dry_run,
             "index": index, "term": last.term.0, "time": time,
-            "lacks": lacks, "obstacle": obstacle, "closed": member.closed,
+            "lacks": lacks, "obstacle": obstacle, "closed": has_market && member.opening.is_closed(),
         });
         println!("{answer}");
     } else if !dry_run {
         println!("This node has left the cluster {:?}. {}", asked.cluster, next_step(&member.dir));
         println!("Never start the others on their old data directories.");
+        if has_market {
+            member.opening.print_next_step();
+        }
     }
     Ok(Outcome::Success)
 }
@@ -122,19 +125,13 @@ fn take_over(
     typed: &str,
     decide: impl FnOnce(&Path, &str, Now) -> Result<(), String>,
 ) -> Result<()> {
-    let is_directory_node = force_single_node::is_directory_node(&member.dir);
-    ensure!(!(member.closed && is_directory_node), "a directory node has no market to close");
     // A refused command must leave no marker, which would close the venue at a later start.
     force_single_node::check(&member.dir, typed).map_err(|why| anyhow!(why))?;
     // The marker comes first, so that no crash leaves a venue that opens against the operator's
     // will.
-    closed_venue_marker::set(&member.dir, member.closed)
+    closed_venue_marker::set(&member.dir, member.opening.is_closed())
         .with_context(|| member.dir.display().to_string())?;
-    decide(&member.dir, typed, SystemClock::new().now()).map_err(|why| anyhow!(why))?;
-    if !member.closed && !is_directory_node {
-        eprintln!("gavel: WARNING: {}", closed_venue_marker::OPEN_WARNING);
-    }
-    Ok(())
+    decide(&member.dir, typed, SystemClock::new().now()).map_err(|why| anyhow!(why))
 }
 
 /// An observation that contradicts the statement that all other nodes are stopped, and its remedy.
@@ -166,8 +163,8 @@ fn describe_loss(last: Stamp, archived: Option<Stamp>, now: Nanos) -> String {
     }
     if let Some(archived) = archived.filter(|it| it.index > last.index) {
         sentences.push(format!(
-            "Its archive has {} more records, up to {}: `gavel data restore ARCHIVE DIR --as-venue \
-             --closed` keeps them.",
+            "Its archive has {} more records, up to {}: `gavel data restore ARCHIVE DIR --as-venue` \
+             keeps them.",
             archived.index.0 - last.index.0,
             gavel_venue::instant(archived.time)
         ));

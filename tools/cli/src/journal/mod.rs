@@ -101,6 +101,9 @@ pub(crate) struct Source {
     /// The data directory of a node, running or not, or an archive's folder [default: ./gavel-data,
     /// else /var/lib/gavel].
     dir: Option<PathBuf>,
+    /// A further archive of the venue, to be read together with the first. It may be repeated.
+    #[arg(long, value_name = "DIR", requires = "dir", conflicts_with = "config")]
+    archive: Vec<PathBuf>,
     /// The node's configuration, if the data directory keeps none.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
@@ -117,6 +120,9 @@ impl Source {
     }
 
     fn history(&self) -> Result<History> {
+        if !self.archive.is_empty() {
+            return History::of_archives(&[self.dir.as_slice(), &self.archive].concat());
+        }
         if let Some(archive) = gavel_node::offline::StoredArchive::inside(self.dir()?) {
             let archive = archive.display();
             eprintln!("gavel: this reads the log. For older records, name the archive: {archive}");

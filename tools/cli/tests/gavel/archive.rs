@@ -8,6 +8,7 @@ use gavel_lab::Signal;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::{PrivateNode, Setup};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -229,6 +230,7 @@ fn a_venue_that_cannot_archive_keeps_its_log_and_takes_only_cancels_until_it_can
     fail();
     wait_for_error(&venue, "data", "Mount it");
     assert!(has_issue(&venue, "data", "archive_failing"));
+    venue.refuses(1, "venue start-orders --admin data", "No member can archive");
     let (status, said) = trade_with(addr, &session, b"cancel 1\n");
     assert!(status == 0 && said.contains("#1 canceled"), "{said}");
     (0..2).for_each(|_| grow());
@@ -243,6 +245,75 @@ fn a_venue_that_cannot_archive_keeps_its_log_and_takes_only_cancels_until_it_can
     assert!(takes_orders(addr));
     node.stop().unwrap();
     assert_eq!(venue.json(0, "data archive verify archive --data data")["gaps"], json!([]));
+}
+
+#[test]
+fn an_archive_that_begins_late_and_fails_at_first_gets_all_log_that_was_held_for_it() {
+    let venue = venue("delay_s = 1\n");
+    let config = fs::read_to_string(venue.path("venue.toml")).unwrap();
+    let without = config.replace(&format!("{:?}", venue.path("archive")), "'off'");
+    fs::write(venue.path("venue.toml"), without).unwrap();
+    let mut node = venue.node("data");
+    let grow = |node: &PrivateNode| {
+        fill_a_segment(node.addr());
+        venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    };
+    wait("the log is reused", || {
+        grow(&node);
+        !venue.path("data/wal-0000000000000001.seg").exists()
+    });
+    node.stop().unwrap();
+    fs::write(venue.path("venue.toml"), config).unwrap();
+    fs::write(venue.path("archive"), "a file in the folder's place").unwrap();
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    trade(node.addr(), "buy 10 @ 77 gtc");
+    (0..3).for_each(|_| grow(&node));
+    fs::remove_file(venue.path("archive")).unwrap();
+    wait("the archive catches up", || archive_of(&venue, "data")["lag_entries"] == 0);
+    let events = text(&venue, "data orders archive");
+    assert_eq!(columns(&events, "event,price"), ["NEWO,77"]);
+    wait("the held snapshots are removed", || {
+        venue.json(0, "snapshot inspect data")["snapshots"].as_array().unwrap().len() == 1
+    });
+}
+
+#[test]
+fn a_member_that_restarts_without_its_archive_counts_on_others_that_began_late() {
+    let venue = venue("delay_s = 1\nhold_mib = 1\n");
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
+    let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
+    let mut nodes =
+        PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "retain_mib = 0\n").unwrap();
+    let addrs = nodes.addrs();
+    let data = ["nodes/node-1", "nodes/node-2", "nodes/node-3"];
+    let segments = |data| {
+        let names = fs::read_dir(venue.path(data)).unwrap().map(|it| it.unwrap().path());
+        BTreeSet::from_iter(names.filter(|it| it.extension().is_some_and(|it| it == "seg")))
+    };
+    let reuse_log = |nodes: &mut PrivateCluster| {
+        let before = data.map(segments);
+        wait("each member reuses all its log", || {
+            fill_a_segment(leader(nodes));
+            for (addr, data) in addrs.iter().zip(data) {
+                venue.snapshot(data, || nodes.signal(*addr, Signal::USR1).unwrap());
+            }
+            data.iter().zip(&before).all(|(data, before)| segments(data).is_disjoint(before))
+        });
+    };
+    reuse_log(&mut nodes);
+    addrs.iter().for_each(|addr| nodes.kill(*addr).unwrap());
+    fs::remove_dir_all(venue.path("archive")).unwrap();
+    data.iter().for_each(|data| fs::remove_file(venue.path(data).join("archive.head")).unwrap());
+    addrs.iter().for_each(|addr| nodes.restart(*addr).unwrap());
+    reuse_log(&mut nodes);
+    assert_eq!(archive_of(&venue, data[0])["gaps"], 1);
+
+    nodes.kill(addrs[0]).unwrap();
+    fs::write(venue.path(data[0]).join("archive.head"), "damaged").unwrap();
+    nodes.restart(addrs[0]).unwrap();
+    reuse_log(&mut nodes);
+    assert!(has_issue(&venue, data[0], "archive_failing"));
 }
 
 #[test]
@@ -287,6 +358,43 @@ fn a_cluster_refuses_orders_only_when_no_member_can_archive() {
     fs::remove_dir(memo(standbys[0])).unwrap();
     nodes.kill(primary).unwrap();
     wait("the next primary ends the stop", || standbys.iter().copied().any(takes_orders));
+}
+
+#[test]
+fn a_member_that_alone_holds_old_log_keeps_it_and_stops_no_orders_while_others_archive() {
+    let venue = venue("delay_s = 1\nhold_mib = 1\n");
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
+    let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
+    let mut nodes =
+        PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "retain_mib = 0\n").unwrap();
+    let addrs = nodes.addrs();
+    let data = ["nodes/node-1", "nodes/node-2", "nodes/node-3"];
+    let memo = |data| venue.path(data).join("archive.head");
+    let has_all = |data| venue.path(data).join("wal-0000000000000001.seg").exists();
+    let grow = |nodes: &mut PrivateCluster, from| {
+        fill_a_segment(leader(nodes));
+        for (addr, data) in addrs.iter().zip(data).skip(from) {
+            venue.snapshot(data, || nodes.signal(*addr, Signal::USR1).unwrap());
+        }
+    };
+    // The first member takes no snapshot, so only the others reuse their log.
+    wait("the others reuse their log", || {
+        grow(&mut nodes, 1);
+        !data[1..].iter().copied().any(has_all)
+    });
+    addrs.iter().for_each(|addr| nodes.kill(*addr).unwrap());
+    fs::remove_dir_all(venue.path("archive")).unwrap();
+    data.iter().for_each(|data| fs::remove_file(memo(data)).unwrap());
+    fs::write(memo(data[0]), "damaged").unwrap();
+    addrs.iter().for_each(|addr| nodes.restart(*addr).unwrap());
+    wait("the first member leads", || {
+        venue.attempt("cluster transfer nodes --to 1");
+        leader(&nodes) == addrs[0]
+    });
+    (0..5).for_each(|_| grow(&mut nodes, 0));
+    assert!(has_all(data[0]) && has_issue(&venue, data[0], "archive_failing"));
+    assert!(!has_issue(&venue, data[0], "archive_stops_orders") && takes_orders(addrs[0]));
 }
 
 #[test]
@@ -336,7 +444,7 @@ fn a_restored_copy_continues_the_archive_only_as_the_venue() {
     venue.json(0, "backup data backup");
     for (flag, archived) in [("", 0), (" --as-venue", 1)] {
         fs::remove_dir_all(node.data()).unwrap();
-        venue.json(0, &format!("restore backup data{flag}"));
+        venue.json(0, &format!("restore backup data --open{flag}"));
         node.restart().and_then(|()| node.wait_ready()).unwrap();
         trade(node.addr(), "buy 1 @ 99");
         let issues = venue.attempt("status --admin data").1["findings"].to_string();

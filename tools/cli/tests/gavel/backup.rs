@@ -63,7 +63,7 @@ fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_los
 
     venue.refuses(2, "restore backup data", "is not empty");
     fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data");
+    venue.json(0, "restore backup data --open");
     assert_eq!(venue.json(0, "journal digest data")["node_digest"], made["digest"]);
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     // The new log grows past the lost record before the client returns.
@@ -98,7 +98,7 @@ fn a_second_restore_of_one_backup_is_not_taken_for_the_first() {
     for attempt in 1..=2 {
         node.kill().unwrap();
         fs::remove_dir_all(node.data()).unwrap();
-        venue.json(0, "restore backup data");
+        venue.json(0, "restore backup data --open");
         node.restart().and_then(|()| node.wait_ready()).unwrap();
         if attempt == 1 {
             buy(&mut client, 2);
@@ -136,7 +136,7 @@ fn a_whole_cluster_comes_back_from_one_members_backup() {
     let old_generation = generation();
     addrs.iter().for_each(|addr| fs::remove_dir_all(cluster.data(*addr).unwrap()).unwrap());
 
-    venue.json(0, "restore backup nodes/node-3");
+    venue.json(0, "restore backup nodes/node-3 --open");
     addrs.iter().for_each(|addr| cluster.restart(*addr).unwrap());
     assert_eq!(rolled_back(&mut client), 1);
     client.confirm_rollback();
@@ -192,6 +192,18 @@ fn damage_is_refused_and_leaves_nothing_behind() {
         let ended = gavel(&venue.path(""), &["node", "--listen", "127.0.0.1:0", "--data", data]);
         assert!(String::from_utf8_lossy(&ended.stderr).contains(part), "{ended:?}");
     }
+    let half = |name| venue.path("half").join(name);
+    fs::create_dir_all(half(".tmp1")).unwrap();
+    for (name, text) in [("restore-unfinished", "meta\n"), ("meta", "cut"), ("notes", "mine")] {
+        fs::write(half(name), text).unwrap();
+    }
+    let running = fs::File::open(half("restore-unfinished")).unwrap();
+    running.lock().unwrap();
+    venue.refuses(2, "restore backup half", "is running");
+    drop(running);
+    venue.refuses(2, "restore backup half", "notes");
+    fs::remove_file(half("notes")).unwrap();
+    venue.json(0, "restore backup half");
 }
 
 #[test]
@@ -208,7 +220,7 @@ fn a_cursor_that_a_restore_has_undone_is_refused_however_far_the_log_has_grown()
     let lost = newest();
     node.kill().unwrap();
     fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data");
+    venue.json(0, "restore backup data --open");
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     trade(node.addr(), &format!("{}buy 3 @ 5", "orders\n".repeat(30)));
     assert_eq!(after(&lost)["code"], "cursor_rolled_back");
@@ -230,7 +242,7 @@ fn a_backup_tells_the_time_of_its_state_and_whether_it_is_of_a_rehearsal() {
     trade(node.addr(), "buy 1 @ 5");
     node.stop().unwrap();
     let first = venue.json(0, "backup data first");
-    venue.json(0, "restore first copy");
+    venue.json(0, "restore first copy --open");
     venue.json(0, "backup copy second");
     for (backup, is_warned) in [("first", false), ("second", true)] {
         let data = format!("of-{backup}");

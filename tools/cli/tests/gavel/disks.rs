@@ -87,7 +87,8 @@ fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself
 fn leave(data: &Path) -> Result<(), String> {
     let text = std::fs::read_to_string(data.with_extension("toml")).unwrap();
     let name = text.lines().find_map(|line| line.strip_prefix("name = ")).unwrap();
-    let words = ["cluster", "alone", data.to_str().unwrap(), "--name", name.trim_matches('"')];
+    let words =
+        ["cluster", "alone", data.to_str().unwrap(), "--name", name.trim_matches('"'), "--open"];
     let output = gavel(data, &words);
     output.status.success().ok_or(String::from_utf8(output.stderr).unwrap())
 }
@@ -358,7 +359,7 @@ fn a_rehearsal_that_has_traded_does_not_stop_the_venue() {
     let succeeds = |args: &[&str]| gavel(dir, args).status.success();
     assert!(succeeds(&["data", "backup", "nodes/node-1", "backup", "--allow-stale"]));
     std::fs::remove_dir_all(&own).unwrap();
-    assert!(succeeds(&["data", "restore", "backup", "nodes/node-1"]));
+    assert!(succeeds(&["data", "restore", "backup", "nodes/node-1", "--open"]));
     let mut alone = start_alone(&own, dir.join("small.toml"));
     trade(vec![alone.addr()], 2, 4);
     alone.stop().unwrap();

@@ -328,7 +328,7 @@ fn a_member_of_a_replaced_history_serves_no_reader() {
     let name = session(&venue).unwrap();
     cluster.kill(addrs[2]).unwrap();
     addrs[..2].iter().for_each(|addr| cluster.suspend(*addr).unwrap());
-    venue.json(0, "cluster switch-site nodes/node-3 --name private");
+    venue.json(0, "cluster switch-site nodes/node-3 --name private --open");
     addrs[..2].iter().for_each(|addr| cluster.signal(*addr, gavel_lab::Signal::CONT).unwrap());
     cluster.restart(addrs[2]).unwrap();
     crate::disks::advice(&venue.path("nodes/node-1"), "two_histories");

@@ -65,7 +65,7 @@ fn a_shorter_log_is_equal_and_a_fork_is_found_at_its_first_record() {
     trade(node.addr(), "buy 1 @ 5");
     let index = venue.json(0, "backup a backup")["index"].as_u64().unwrap();
     trade(node.addr(), "buy 2 @ 5");
-    venue.json(0, "restore backup b");
+    venue.json(0, "restore backup b --open");
     for line in ["journal diff a b", "journal diff b a"] {
         assert_eq!(venue.json(0, line)["to"], index);
     }

@@ -87,7 +87,7 @@ fn money_that_a_restore_brings_back_cannot_be_withdrawn_again() {
     ends(&venue, "withdraw 1 100 USD --id out", "done");
     node.stop().unwrap();
     std::fs::remove_dir_all(venue.path("data")).unwrap();
-    venue.json(0, "data restore copy data --as-venue");
+    venue.json(0, "data restore copy data --as-venue --open");
     restart(&venue, &mut node);
     ends(&venue, "withdraw 1 100 USD --id again", "unreconciled");
     assert!(issues(&venue).contains("ledger_unreconciled"));
@@ -290,7 +290,7 @@ fn a_rehearsal_does_not_answer_for_the_venue() {
     let mut other = venue.node("other");
     other.stop().unwrap();
     std::fs::remove_dir_all(venue.path("other")).unwrap();
-    venue.json(0, "data restore copy other");
+    venue.json(0, "data restore copy other --open");
     other.restart().unwrap();
     wait("it answers", || venue.attempt("ledger reconcile --admin other").0 == 0);
     venue.refuses(2, "ledger withdraw 1 1 USD --id try --admin other", "is a rehearsal");

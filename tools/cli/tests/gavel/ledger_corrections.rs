@@ -113,7 +113,16 @@ fn a_numbered_batch_that_is_longer_than_the_window_can_be_sent_again() {
     assert!(results(&first) == results(&again) && again["refused"] == 1, "{}", again["refused"]);
     assert_eq!(again["outcomes"][0]["repeat"], true);
     ends(&venue, "withdraw 1 2 USD --sender bank --number 2", "id_reused");
-    ends(&venue, "withdraw 1 1 USD --sender bank --number 1", "too_old");
+    let lost = "withdraw 1 1 USD --sender bank --number 1";
+    ends(&venue, lost, "too_old");
+    ends(&venue, "deposit 1 3 USD --id more", "done");
+    assert_eq!(ledger(&venue, 0, &format!("{lost} --reenter --dry-run"))["result"], "well_formed");
+    for flags in [" --reenter", " --reenter", ""] {
+        ends(&venue, &format!("{lost}{flags}"), "done");
+    }
+    assert_eq!(rows(&venue, "balances --account 1"), ["1,USD,2,0,0,2,"]);
+    let found = rows(&venue, "transfers --sender bank --number 1");
+    assert!(found.iter().any(|it| it.contains("bank#1") && it.contains("done")), "{found:?}");
 }
 
 #[test]

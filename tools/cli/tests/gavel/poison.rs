@@ -130,7 +130,7 @@ fn the_runbook_voids_a_replace_and_a_fixed_build_replays_alike() {
     let said = said_by(sender);
     assert!(said.contains("#1 new") && said.contains("refused"), "{said}");
     assert!(site.trade("BTC-USD", 1, "buy 1 @ 10\n").contains("rejected"));
-    assert!(!site.insist("venue audit").contains("rollback"));
+    assert!(site.run("ledger withdraw 1 1 USD --id early").unwrap_err().contains("reconcile"));
 
     fs::remove_file(site.venue.path("failpoint")).unwrap();
     site.cluster.stop().unwrap();
@@ -183,18 +183,19 @@ fn a_fixed_build_does_not_restore_a_withdrawal_that_the_venue_may_have_voided() 
     // `venue` runs commands without the planted bug.
     site.venue.json(0, &format!("data backup {data} copy --allow-stale"));
     for (source, target) in [("copy", "of-backup"), (data, "of-directory")] {
-        let restored = site.venue.json(0, &format!("data restore {source} {target}"));
+        let restored = site.venue.json(0, &format!("data restore {source} {target} --open"));
         assert_eq!(restored["index"], before, "{restored}");
     }
     site.void();
     said_by(sender);
-    let restored = site.venue.json(0, &format!("data restore copy of-both --log {data}"));
+    let restored = site.venue.json(0, &format!("data restore copy of-both --log {data} --open"));
     assert!(restored["index"].as_u64().unwrap() > before, "{restored}");
 }
 
 #[test]
 fn a_new_order_panics() {
-    assert!(survives_in_call("enter panics 2", "buy 1 @ 10\n").contains("Nothing that was"));
+    let said = survives_in_call("enter panics 2", "buy 1 @ 10\n");
+    assert!(said.contains("this is a rollback") && said.contains("open --sessions"), "{said}");
 }
 
 #[test]
@@ -377,7 +378,7 @@ fn a_restored_venue_stays_closed_and_unreconciled_when_its_first_record_is_voide
     let until = gavel_text::utc(expiry * 1_000_000_000 - 1_000);
     single.node.stop().unwrap();
     fs::rename(single.venue.path("single"), single.venue.path("dead")).unwrap();
-    let restore = format!("data restore dead single --until {until:.6} --as-venue --closed");
+    let restore = format!("data restore dead single --until {until:.6} --as-venue");
     single.venue.json(0, &restore);
     fs::write(single.venue.path("failpoint"), "expire-contract panics 2 1").unwrap();
     wait("the contract is overdue", || UNIX_EPOCH.elapsed().unwrap().as_secs() > expiry);

@@ -10,7 +10,9 @@ use gavel_lab::Signal;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::PrivateNode;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::fs;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -91,7 +93,7 @@ fn an_archive_restores_alone_or_brings_a_backup_forward_up_to_a_chosen_record() 
     let digest = &state(&venue, "dead")["node_digest"];
     for sources in ["backup data --archive archive", "dead data", "archive data --as-venue"] {
         let _ = fs::remove_dir_all(venue.path("data"));
-        let restored = venue.json(0, &format!("data restore {sources}"));
+        let restored = venue.json(0, &format!("data restore {sources} --open"));
         assert_eq!((&restored["digest"], &restored["warnings"]), (digest, &json!([])));
         restart(&mut node);
         assert_eq!(exports(), before, "{sources}");
@@ -108,7 +110,7 @@ fn an_archive_restores_alone_or_brings_a_backup_forward_up_to_a_chosen_record() 
 
     flip(&venue.path("archive/000000000/000000000002.gva"), 250);
     venue.refuses(2, "data restore archive new", "does not match its hash");
-    let mended = venue.json(0, "data restore archive new --log dead");
+    let mended = venue.json(0, "data restore archive new --log dead --open");
     warns(&mended, "file 2 of the archive");
     assert_eq!(mended["digest"], again["digest"]);
 }
@@ -125,12 +127,12 @@ fn a_restore_that_undoes_emergency_controls_names_them_and_must_start_closed() {
     node.stop().unwrap();
 
     let restore = format!("data restore data new --as-venue --until {until}");
-    venue.refuses(2, &restore, "Add --closed");
+    venue.refuses(2, &format!("{restore} --open"), "Leave out --open");
     assert!(!venue.path("new").exists());
     let within_freeze = until.as_u64().unwrap() + 2;
     let dry = venue.json(0, &format!("data restore data --dry-run --until {within_freeze}"));
     assert_eq!(dry["lost_controls"]["count"], 2, "{dry}");
-    let lost = venue.json(0, &format!("{restore} --closed"))["lost_controls"].clone();
+    let lost = venue.json(0, &restore)["lost_controls"].clone();
     assert_eq!(lost["count"], 2, "{lost}");
     assert!(lost["first"][0].as_str().unwrap().contains("Account 2 is frozen"), "{lost}");
 
@@ -138,6 +140,11 @@ fn a_restore_that_undoes_emergency_controls_names_them_and_must_start_closed() {
     let dry = venue.json(0, &format!("data restore data --dry-run --until {until}"));
     let named = dry["lost_controls"].to_string();
     assert!(named.contains("No source has") && named.contains("kill switch"), "{dry}");
+
+    fs::remove_dir_all(venue.path("data")).unwrap();
+    fs::rename(venue.path("new"), venue.path("data")).unwrap();
+    restart(&mut node);
+    wait("it is closed", || venue.attempt("status --admin data").1["venue"]["closed"] == true);
 }
 
 #[test]
@@ -151,14 +158,77 @@ fn a_restore_warns_of_what_its_sources_lack_and_goes_on_without_a_damaged_store(
     trade(node.addr(), A_TRADE);
     warns(&venue.json(0, "data restore data --dry-run"), "A node runs on data");
     node.kill().unwrap();
-    warns(&venue.json(0, "data restore data --archive archive --dry-run"), "no archive will have");
     warns(&venue.json(0, "data restore data --until 2200-01-01 --dry-run"), "end before --until");
 
     let backup = venue.json(0, "data backup data backup");
     flip(&venue.path("backup/trd-0000000000000001.gvt.zst"), 20);
-    let restored = venue.json(0, &format!("data restore backup new --until {}", backup["index"]));
+    let restored =
+        venue.json(0, &format!("data restore backup new --until {} --open", backup["index"]));
     warns(&restored, "trd-0000000000000001.gvt");
     assert_eq!(restored["digest"], backup["digest"]);
+}
+
+#[test]
+fn a_restore_that_loses_nothing_continues_the_archive() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), A_TRADE);
+    node.stop().unwrap();
+    restart(&mut node);
+    trade(node.addr(), A_TRADE);
+    node.kill().unwrap();
+    fs::rename(venue.path("data"), venue.path("dead")).unwrap();
+    let archived = || text(&venue, "venue trades --archive archive").lines().count() - 1;
+    venue.json(0, "data restore dead rehearsal --archive archive");
+    venue.json(0, "data restore dead --archive archive --as-venue --dry-run");
+    assert_eq!(archived(), 1);
+    // Only root can give the files away, and its restore must then give the new one away too.
+    let paths = || files(&venue.path("archive/000000000")).into_iter().map(|(path, _)| path);
+    paths().for_each(|path| drop(std::os::unix::fs::chown(path, Some(4_711), None)));
+    venue.json(0, "data restore dead data --archive archive --as-venue --open");
+    let owners = BTreeSet::from_iter(paths().map(|path| path.metadata().unwrap().uid()));
+    assert_eq!(owners.len(), 1);
+    restart(&mut node);
+    trade(node.addr(), A_TRADE);
+    node.stop().unwrap();
+    assert_eq!(archived(), 3);
+    assert_eq!(venue.json(0, "data archive verify archive --replay")["gaps"], json!([]));
+}
+
+#[test]
+fn the_archives_from_before_and_after_a_rollback_together_export_what_stands() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    let cross = |node: &mut PrivateNode, price: u32| {
+        trade(node.addr(), &A_TRADE.replace('5', &price.to_string()));
+        node.stop().unwrap();
+    };
+    cross(&mut node, 1);
+    let index = state(&venue, "data")["index"].as_u64().unwrap();
+    restart(&mut node);
+    cross(&mut node, 2);
+    fs::rename(venue.path("data"), venue.path("dead")).unwrap();
+    fs::rename(venue.path("archive"), venue.path("old")).unwrap();
+    venue.json(0, &format!("data restore dead data --until {index} --as-venue --open"));
+    restart(&mut node);
+    cross(&mut node, 3);
+    for both in ["old --archive archive", "archive --archive old"] {
+        let trades = text(&venue, &format!("venue trades --archive {both}"));
+        assert_eq!(archive::columns(&trades, "price"), ["1", "3"]);
+        let events = archive::columns(&text(&venue, &format!("data orders {both}")), "event,price");
+        let entered = Vec::from_iter(events.iter().filter_map(|it| it.strip_prefix("NEWO,")));
+        assert_eq!(entered, ["1", "1", "3", "3"]);
+    }
+
+    let newer = venue.path("archive/000000000");
+    for (path, _) in files(&newer).iter().filter(|it| !it.0.ends_with("000000000001.gva")) {
+        fs::remove_file(path).unwrap();
+    }
+    venue.refuses(2, "venue trades --archive old --archive archive", "has no records yet");
+    fs::remove_dir_all(venue.path("archive")).unwrap();
+    fs::remove_file(venue.path("data/archive.head")).unwrap();
+    cross(&mut venue.node("other"), 4);
+    venue.refuses(2, "data orders old --archive archive --to 1 --out a", "differ in record");
 }
 
 #[test]
@@ -173,7 +243,7 @@ fn a_restore_warns_of_a_log_that_has_lost_its_end() {
     node.stop().unwrap();
     assert_eq!(venue.json(0, "data restore data --dry-run")["warnings"], json!([]));
     fs::write(&segment, shorter).unwrap();
-    warns(&venue.json(0, "data restore data new"), "If its log was cut short");
+    warns(&venue.json(0, "data restore data new --open"), "If its log was cut short");
 }
 
 #[test]
@@ -191,7 +261,7 @@ fn another_venue_is_refused_and_an_older_history_is_cut_where_it_parts() {
     venue.refuses(2, "data restore other new --log data", "differ in record");
 
     fs::rename(venue.path("data"), venue.path("old")).unwrap();
-    venue.json(0, &format!("data restore old data --until {index} --as-venue"));
+    venue.json(0, &format!("data restore old data --until {index} --as-venue --open"));
     restart(&mut node);
     trade(node.addr(), A_TRADE);
     assert_eq!(text(&venue, "venue trades --after 0 --admin data").lines().count(), 3);
@@ -300,7 +370,7 @@ fn the_trades_before_a_gap_in_the_archive_are_restored_too() {
     let digest = &state(&venue, "data")["node_digest"];
     fs::remove_dir_all(node.data()).unwrap();
     fs::remove_file(venue.path("archive/000000000/000000000003.gva")).unwrap();
-    let restored = venue.json(0, "data restore archive data");
+    let restored = venue.json(0, "data restore archive data --open");
     warns(&restored, "their reports and trades are absent");
     assert_eq!((&restored["digest"], &restored["kept"]["trades"]), (digest, &json!(2)));
     restart(&mut node);
@@ -328,12 +398,13 @@ fn a_poison_record_is_backed_up_and_a_restore_names_the_record_before_it() {
     with_bug(0, "restore backup --check");
     assert_eq!(with_bug(0, "restore backup before")["digest"], made["digest"]);
 
-    let fixed_build = venue.json(0, "data restore backup fixed");
+    let fixed_build = venue.json(0, "data restore backup fixed --open");
     assert_eq!(fixed_build["digest"], made["digest"]);
     warns(&fixed_build, "may have voided it");
-    let whole = venue.json(0, &format!("data restore backup whole --until {}", made["index"]));
+    let whole =
+        venue.json(0, &format!("data restore backup whole --until {} --open", made["index"]));
     assert_eq!(whole["digest"], state(&venue, "data")["node_digest"]);
-    assert_eq!(venue.json(0, "data restore backup both --log data")["index"], made["index"]);
+    assert_eq!(venue.json(0, "data restore backup both --log data --open")["index"], made["index"]);
 
     assert!(with_bug(2, "restore data new")["error"].as_str().unwrap().ends_with(&until));
     assert!(!venue.path("new").exists());
@@ -364,7 +435,7 @@ fn funded_instruments_wait_after_the_restore_of_a_cluster_under_older_rules() {
         let config = data.with_extension("toml");
         fs::write(&config, fs::read_to_string(&config).unwrap().replace(OLD_RULES, "")).unwrap();
     }
-    venue.json(0, "data restore dead-1 nodes/node-1 --log dead-2 --as-venue");
+    venue.json(0, "data restore dead-1 nodes/node-1 --log dead-2 --as-venue --open");
     nodes.addrs().into_iter().for_each(|addr| nodes.restart(addr).unwrap());
     trade(leader(&nodes), A_TRADE);
     let flags = ["--symbol", "BTC-USD", "--account", "1"];

@@ -188,7 +188,10 @@ fn a_member_goes_on_alone_once_the_clusters_name_is_typed() {
     let name = data.to_str().unwrap();
     let alone = |typed: &str| {
         let mut command = Command::new(binary());
-        command.args(["cluster", "alone", name]).stdin(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .args(["cluster", "alone", name, "--open"])
+            .stdin(Stdio::piped())
+            .stderr(Stdio::piped());
         let mut process = command.stdout(Stdio::piped()).spawn().unwrap();
         process.stdin.take().unwrap().write_all(typed.as_bytes()).unwrap();
         let output = process.wait_with_output().unwrap();

@@ -63,7 +63,7 @@ fn a_rollback_ends_a_script_at_once_and_is_named() {
     BufReader::new(script.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
     node.kill().unwrap();
     std::fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data");
+    venue.json(0, "restore backup data --open");
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     let began = Instant::now();
     let ended = script.wait_with_output().unwrap();

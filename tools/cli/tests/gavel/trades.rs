@@ -94,7 +94,7 @@ fn following_goes_on_through_a_failover_and_every_node_and_a_backup_give_the_sam
     run(&format!("data backup {} backup --allow-stale", nodes[1]));
     let names = fs::read_dir(venue.path("backup")).unwrap().map(|file| file.unwrap().file_name());
     assert_eq!(names.filter(|name| name.to_string_lossy().starts_with("trd-")).count(), 1);
-    run("data restore backup restored");
+    run("data restore backup restored --open");
     let data = Some(venue.path("restored"));
     let config = Some(venue.path("venue.toml"));
     let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
@@ -174,7 +174,7 @@ fn an_export_keeps_the_venue_and_a_rehearsal_apart() {
     let mut node = venue.node("data");
     trade(node.addr(), "sell 9 @ 5 gtc\nbuy 1 @ 5\n");
     venue.json(0, "backup data backup");
-    venue.json(0, "restore backup copy");
+    venue.json(0, "restore backup copy --open");
     let data = Some(venue.path("copy"));
     let config = Some(venue.path("venue.toml"));
     let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
@@ -201,7 +201,7 @@ fn a_follower_whose_cursor_is_lost_does_not_wait_for_a_silent_node() {
     let mut follower = start_following(&venue, "--admin ./data,./gone");
     node.kill().unwrap();
     fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data --as-venue");
+    venue.json(0, "restore backup data --as-venue --open");
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     wait("the follower ends", || follower.0.try_wait().unwrap().is_some());
     assert_eq!(follower.0.wait().unwrap().code(), Some(1));

@@ -67,7 +67,7 @@ fn tools_use_the_newer_site_and_stop_the_older_only_under_its_key() {
         );
     }
     nodes.addrs()[..2].iter().for_each(|addr| nodes.kill(*addr).unwrap());
-    venue.json(0, "cluster switch-site nodes/node-3 --name private --closed");
+    venue.json(0, "cluster switch-site nodes/node-3 --name private");
 
     // Node 3 listens at another port, which cuts the link between the sites.
     let file = venue.path("nodes/node-3.toml");
@@ -110,7 +110,7 @@ fn tools_and_gateways_pass_a_rehearsal_at_a_members_addresses() {
     nodes.kill(spare).unwrap();
     venue.json(0, "data backup nodes/node-1 backup --allow-stale");
     fs::remove_dir_all(venue.path("nodes/node-1")).unwrap();
-    venue.json(0, "data restore backup nodes/node-1");
+    venue.json(0, "data restore backup nodes/node-1 --open");
     list_only_node_1(&venue.path("nodes/node-1"));
     nodes.restart(spare).unwrap();
     wait("both serve", || serves(&venue, 1) && (serves(&venue, 2) || serves(&venue, 3)));
@@ -203,7 +203,7 @@ fn a_cluster_beside_its_archive_takes_one_empty_disk_but_not_only_images_or_empt
         kill_all(&mut nodes);
     }
     fs::remove_dir_all(venue.path(all[1])).unwrap();
-    venue.json(0, "data restore backup nodes/node-2 --as-venue");
+    venue.json(0, "data restore backup nodes/node-2 --as-venue --open");
     restart_all(&mut nodes);
     let said = trade(leader(&nodes), "buy 1 @ 99");
     assert!(said.contains("bought"), "{said}");

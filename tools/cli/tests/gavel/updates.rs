@@ -111,7 +111,7 @@ fn a_checkpoint_after_a_confirmed_rollback_names_no_lost_report() {
     assert_eq!(next(&mut client), "fill 1");
     node.kill().unwrap();
     std::fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data");
+    venue.json(0, "restore backup data --open");
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     assert_eq!(next(&mut client), "rolled back");
     client.confirm_rollback();

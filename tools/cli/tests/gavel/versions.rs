@@ -50,7 +50,7 @@ fn directories_of_every_released_version_give_the_recorded_state() {
         let indexes: Vec<&Value> = snapshots.iter().map(|snapshot| &snapshot["index"]).collect();
         assert_eq!(indexes, expected["snapshots"].as_array().unwrap().iter().collect::<Vec<_>>());
         let (_, made) = gavel_json(dir, &["backup", "data", "backup", "--config", "node.toml"]);
-        assert_eq!(gavel_json(dir, &["restore", "backup", "restored"]).0, 0, "{made}");
+        assert_eq!(gavel_json(dir, &["restore", "backup", "restored", "--open"]).0, 0, "{made}");
         let (_, restored) = gavel_json(dir, &["replay-log", "restored"]);
         assert_eq!(restored["node_digest"], expected["node_digest"], "{restored}");
         let is_there = |config: &&str| dir.join(config).is_file();

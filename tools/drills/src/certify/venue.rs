@@ -153,7 +153,7 @@ impl Venue {
     /// # Errors
     /// If the restore fails.
     pub fn restore(&mut self, name: &str) -> Result<()> {
-        self.operate(&format!("data restore {name} node-1 --as-venue"))?;
+        self.operate(&format!("data restore {name} node-1 --as-venue --open"))?;
         fs::copy(self.identity_file(), self.cluster.dir().join(FIRST_IDENTITY))?;
         self.addrs().into_iter().try_for_each(|addr| self.cluster.restart(addr))?;
         self.leader().map(drop)

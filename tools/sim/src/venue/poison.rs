@@ -74,7 +74,7 @@ impl World {
         let Some((record, _)) = self.voiding.due.take_if(|(_, due)| *due <= time) else { return };
         // Clients trade on in the instrument, so it is not halted here.
         let failure =
-            Poison { symbol: SymbolId(0), quarantine: Quarantine::None, has_reported: false };
+            Poison { symbol: SymbolId(0), quarantine: Quarantine::None, is_rollback: false };
         let mut void = failure.void(&record, false);
         if self.setting.planted == Some(Planted::VoidInOldTerm) {
             void.stamp.term = record.stamp.term;

@@ -5,6 +5,7 @@
 
 use super::transfer_answers::{answer, summary};
 use crate::admin::service::Service;
+use crate::history::under_text_id;
 use crate::venue::SentTransfer;
 use gavel_admin::Caller;
 use gavel_admin::access_control::Role;
@@ -13,7 +14,10 @@ use gavel_api::model::{
     self, Applied, MoneyTransfer, Note, TRANSFER_TEXT_BYTES_MAX, TRANSFERS_MAX, TransferAnswer,
     Transfers,
 };
-use gavel_types::{Account, Index, Money, Name, Nanos, Stamp, Term, Transfer, TransferKind};
+use gavel_contract::TransferOutcome;
+use gavel_types::{
+    Account, Index, Money, Name, Nanos, Stamp, Term, Transfer, TransferKind, TransferResult,
+};
 
 impl Service {
     pub(in crate::admin) fn move_money(
@@ -53,20 +57,22 @@ impl Service {
             self.reference_handle.require_corrections()?;
         }
         let transfers = Vec::from_iter(valid.iter().map(|it| it.transfer));
-        let mut applied = Applied::default();
-        let outcomes = if dry_run {
-            let (id, outcomes) = self.try_transfers(&transfers, asked.continues.as_deref())?;
-            applied.dry_run_id = Some(id);
-            outcomes
-        } else if valid.is_empty() {
-            Vec::new()
-        } else {
-            let (record, outcomes) = self.reference_handle.transfer(&valid)?;
-            applied.index = Some(record.index.0);
-            applied.position = Some(position_of(record));
-            outcomes
-        };
-        let recalled = self.recall_too_old(&transfers, outcomes);
+        let mut applied = Applied { dry_run_id: asked.continues.clone(), ..Applied::default() };
+        let outcomes = self.decide_on(&valid, dry_run, &mut applied)?;
+        let mut recalled = self.recall_too_old(&transfers, outcomes);
+        let is_too_old = |it: &TransferOutcome| it.result == TransferResult::TooOld;
+        let lost = recalled.iter_mut().zip(&valid);
+        let lost = lost.filter(|(it, _)| asked.reenter && it.as_ref().is_some_and(is_too_old));
+        let lost = Vec::from_iter(lost.map(|(it, sent)| (it, sent, under_text_id(&sent.transfer))));
+        if !lost.is_empty() {
+            let renamed = Vec::from_iter(lost.iter().map(|(_, sent, (transfer, id))| {
+                SentTransfer { transfer: *transfer, author: sent.author, reason: sent.reason, id }
+            }));
+            let outcomes = self.decide_on(&Vec::from_iter(&renamed), dry_run, &mut applied)?;
+            for ((recalled, ..), outcome) in lost.into_iter().zip(outcomes) {
+                *recalled = Some(outcome);
+            }
+        }
         let venue = self.reference_handle.in_force();
         let mut decided = transfers.iter().zip(recalled);
         let answers = Vec::from_iter(read.into_iter().map(|it| match it {
@@ -79,6 +85,28 @@ impl Service {
         applied.changed = answers.iter().any(|it| it.error.is_none() && !it.repeat);
         applied.summary = summary(&answers, dry_run);
         Ok(Applied { transfers: Some(answers), ..applied })
+    }
+
+    /// Logs transfers, or tries them in the dry run that `applied` names, and notes that there.
+    fn decide_on(
+        &self,
+        sent: &[&SentTransfer<'_>],
+        dry_run: bool,
+        applied: &mut Applied,
+    ) -> Result<Vec<TransferOutcome>, Problem> {
+        if dry_run {
+            let transfers = Vec::from_iter(sent.iter().map(|it| it.transfer));
+            let (id, outcomes) = self.try_transfers(&transfers, applied.dry_run_id.as_deref())?;
+            applied.dry_run_id = Some(id);
+            return Ok(outcomes);
+        }
+        if sent.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (record, outcomes) = self.reference_handle.transfer(sent)?;
+        applied.index = Some(record.index.0);
+        applied.position = Some(position_of(record));
+        Ok(outcomes)
     }
 }
 

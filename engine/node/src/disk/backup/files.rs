@@ -20,6 +20,8 @@ pub(super) struct Target {
     pub(super) path: PathBuf,
     is_new: bool,
     written: Vec<PathBuf>,
+    /// Gets the name of each file, on a line, before the file is made.
+    pub(super) list: Option<File>,
 }
 
 impl Target {
@@ -36,13 +38,18 @@ impl Target {
                 entry.file_name()
             );
         }
-        Ok(Self { path: path.into(), is_new, written: Vec::new() })
+        Ok(Self { path: path.into(), is_new, written: Vec::new(), list: None })
+    }
+
+    fn announce(&self, name: &str) -> io::Result<()> {
+        self.list.as_ref().map_or(Ok(()), |mut list| writeln!(list, "{name}"))
     }
 
     /// Makes a file, lets `fill` write it, and syncs it.
     fn create<T>(&mut self, name: &str, fill: impl FnOnce(&File) -> Result<T>) -> Result<T> {
         let path = self.path.join(name);
         let write = || -> Result<T> {
+            self.announce(name)?;
             let file = File::options().write(true).create_new(true).mode(0o600).open(&path)?;
             self.written.push(path.clone());
             give_to_owner(&self.path, &path)?;
@@ -91,6 +98,7 @@ impl Target {
     pub(super) fn take_all(&mut self, folder: &Path) -> io::Result<()> {
         for entry in fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()? {
             let path = self.path.join(entry.file_name());
+            self.announce(&entry.file_name().to_string_lossy())?;
             give_to_owner(&self.path, &entry.path())?;
             fs::rename(entry.path(), &path)?;
             self.written.push(path);
@@ -129,9 +137,9 @@ impl Drop for Target {
     }
 }
 
-/// A file that root makes in the node's directory must belong to the node's user.
-pub(super) fn give_to_owner(directory: &Path, file: &Path) -> io::Result<()> {
-    let owner = directory.metadata()?;
+/// A file that root makes for a node must belong to the node's user, who owns `model`.
+pub(super) fn give_to_owner(model: &Path, file: &Path) -> io::Result<()> {
+    let owner = model.metadata()?;
     if file.symlink_metadata()?.uid() != 0 || owner.uid() == 0 {
         return Ok(());
     }

@@ -7,6 +7,7 @@
 //! Limits: [`ATTEMPTS_MAX`]; the memory of one machine, and room for one unpacked copy.
 //! Not here: keys and certificates; a member's vote, which must never be restored (SAFETY 15).
 
+mod continue_archives;
 mod files;
 mod lost_controls;
 mod manifest;
@@ -36,6 +37,7 @@ pub use point_in_time_replay::{Counts, Rebuilt, Undone, dry_run};
 pub(crate) use restore::is_unfinished;
 pub use restore::{Restored, check, restore};
 pub use restore_sources::Request;
+pub(crate) use restore_sources::plan_for;
 pub use source_node_staleness_check::why_stale;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};

@@ -4,6 +4,7 @@
 //! Invariants: the replay is guarded, so a poison record is an error and not a crash.
 //! Limits: the memory of one machine.
 
+use super::continue_archives::continue_all;
 use super::files::Target;
 use super::lost_controls::LostControls;
 use super::manifest::Damaged;
@@ -142,7 +143,7 @@ fn attempt(
     let lost_controls = LostControls::of(&sources.all, &selection);
     ensure!(
         lost_controls.count == 0 || is_dry || request.is_closed || !request.is_venue,
-        "{lost_controls} Add --closed, and set them again before you reconcile or open the venue"
+        "{lost_controls} Leave out --open, and set them again before you reconcile or open the venue"
     );
     let job = Job {
         selection,
@@ -236,6 +237,9 @@ impl Job {
         }
         if !self.is_dry {
             replay.write_snapshot().map_err(Error::msg)?;
+        }
+        if self.request.is_venue {
+            warnings.extend(continue_all(&self.sources, &leg, &self.folder, self.is_dry));
         }
         *lock(&self.result) = Some(Rebuilt {
             index: leg.last.0,

@@ -98,14 +98,6 @@ fn select_until(sources: &[Source], until: Moment) -> Result<Selection> {
                 .into(),
         );
     }
-    let archives = sources.iter().filter(|source| source.is_archive());
-    if let Some(archived) = archives.map(|it| it.reach.index).max().filter(|it| *it < last) {
-        warnings.push(format!(
-            "The records {} to {last} are restored, but no archive will have them. Keep the other \
-             sources, from which `gavel data orders` exports them.",
-            archived.next()
-        ));
-    }
     compare_at(sources, &leg, leg.snapshot.last.index)?;
     let undone = sources.iter().enumerate().filter_map(|(nth, source)| {
         let (extent, first, term) = parting(source, &leg.chain)?;

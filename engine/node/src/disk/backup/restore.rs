@@ -11,19 +11,23 @@ use super::point_in_time_replay::{Rebuilt, advise_until, rebuild};
 use super::restore_sources::{Request, is_packed, is_store};
 use super::source_node_staleness_check::LACKING;
 use crate::disk::offline::{self, StoredLog};
-use crate::disk::{node_kind, vote_file};
+use crate::disk::vote_file;
 use crate::poison::guarded_replay;
 use crate::start::closed_venue_marker;
 use crate::start::config_override_files::REHEARSAL;
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use gavel_io::storage::Identity;
 use gavel_journal::LogPoint;
 use gavel_pipeline::StoresFound;
 use gavel_raft::ClusterGeneration;
 use gavel_types::Term;
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io;
 use std::path::Path;
 
-/// A marker file that exists during a restore, so that no node starts on a partial one.
+/// A marker file that exists during a restore, so that no node starts on a partial one. The restore
+/// holds a lock on it, and lists its files there.
 const UNFINISHED: &str = "restore-unfinished";
 
 /// What a restore has made.
@@ -34,7 +38,7 @@ pub enum Restored {
     Rebuilt(Rebuilt),
 }
 
-/// Fills a new or empty data directory.
+/// Fills a new or empty data directory, or one whose restore was interrupted.
 ///
 /// # Errors
 /// [`Damaged`] if a backup fails a check; others if the sources disagree or lack a record, or if
@@ -49,13 +53,9 @@ pub fn restore(request: &Request, data: &Path) -> Result<Restored> {
     if !request.is_venue {
         target.write(REHEARSAL, b"")?;
     }
-    ensure!(
-        !request.is_closed || !node_kind::is_hosted(data),
-        "a directory node has no market to close: leave out --closed"
-    );
     closed_venue_marker::set(data, request.is_closed)?;
     target.sync()?;
-    std::fs::remove_file(data.join(UNFINISHED))?;
+    fs::remove_file(data.join(UNFINISHED))?;
     target.keep()?;
     Ok(restored)
 }
@@ -93,7 +93,7 @@ fn refuse_target_in_source(request: &Request, data: &Path) -> Result<()> {
     for source in &request.sources {
         ensure!(
             !source.canonicalize().is_ok_and(|it| place.starts_with(it)),
-            "{} lies within the source {}, which a restore never changes: name another directory",
+            "{} lies within the source {}: name another directory",
             data.display(),
             source.display()
         );
@@ -102,10 +102,33 @@ fn refuse_target_in_source(request: &Request, data: &Path) -> Result<()> {
 }
 
 fn begin(data: &Path) -> Result<Target> {
+    if let Ok(marker) = File::open(data.join(UNFINISHED)) {
+        ensure!(marker.try_lock().is_ok(), "another restore into {} is running", data.display());
+        clear(data).with_context(|| format!("cannot clear {}", data.display()))?;
+    }
     let mut target = Target::new(data)?;
     target.write(UNFINISHED, b"")?;
+    let marker = File::options().append(true).open(data.join(UNFINISHED))?;
+    marker.lock()?;
+    target.list = Some(marker);
     target.sync()?;
     Ok(target)
+}
+
+/// Removes the files and the temporary folders of an interrupted restore, and its marker last.
+fn clear(data: &Path) -> io::Result<()> {
+    let list = fs::read_to_string(data.join(UNFINISHED))?;
+    let own = BTreeSet::from_iter(list.lines());
+    for entry in fs::read_dir(data)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if own.contains(name.as_str()) {
+            fs::remove_file(entry.path())?;
+        } else if name.starts_with(".tmp") && entry.file_type()?.is_dir() {
+            fs::remove_dir_all(entry.path())?;
+        }
+    }
+    fs::remove_file(data.join(UNFINISHED))
 }
 
 fn prove(backup: &Path, target: &mut Target) -> Result<Manifest> {

@@ -200,7 +200,7 @@ fn compare(sources: &[Source], identities: &[Identity]) -> Result<()> {
 }
 
 /// The configured plan or the default one, with the instruments and limits that archives record.
-fn plan_for(sources: &[Source], settings: Option<Settings>) -> Result<Plan> {
+pub(crate) fn plan_for(sources: &[Source], settings: Option<Settings>) -> Result<Plan> {
     let configured = settings.as_ref().map(|it| Given::of(&it.plan));
     let plan = settings.unwrap_or_else(Settings::embedded).plan;
     let archived = sources.iter().filter_map(|it| it.head).map(|head| head.venue_limits());

@@ -240,7 +240,7 @@ impl Source {
 
     /// Restores a snapshot. If the source has stored reports that go with it, also returns the
     /// number of their last file.
-    pub(super) fn load(
+    pub(crate) fn load(
         &self,
         snapshot: &Snapshot,
         plan: &Plan,

@@ -7,6 +7,7 @@
 //! Not here: damaged logs block by block (`gavel data journal verify`).
 
 mod archive;
+mod joined_archives;
 mod log_reader;
 mod replay;
 mod replay_log_or_archive;

@@ -5,6 +5,7 @@
 //! Limits: a replay holds the venue's state in memory, and begins at a snapshot before the range.
 
 use super::archive::StoredArchive;
+use super::joined_archives::JoinedArchives;
 use super::replay::{Moment, Played, Player, Run, Span};
 use super::{Replayed, StoredLog, configuration, node_kind, read_records};
 use anyhow::{Result, anyhow, ensure};
@@ -14,13 +15,14 @@ use gavel_contract::{LogReader, Plan};
 use gavel_io::storage::TailingReader;
 use gavel_journal::LogPoint;
 use gavel_journal::recovery::Refusal;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-/// The source of a replay: a data directory's log, or an archive.
+/// The source of a replay: a data directory's log, or archives.
 #[derive(Debug)]
 pub enum History {
     Log(StoredLog, Box<Settings>),
     Archive(StoredArchive),
+    Joined(Box<JoinedArchives>),
 }
 
 impl History {
@@ -40,6 +42,17 @@ impl History {
         Ok(Self::Log(log, Box::new(configuration(folder, config)?.1)))
     }
 
+    /// Opens one archive, or several that are to be read together.
+    ///
+    /// # Errors
+    /// If a folder holds no archive, or they are of different venues.
+    pub fn of_archives(folders: &[PathBuf]) -> Result<Self> {
+        Ok(match folders {
+            [one] => Self::Archive(StoredArchive::open(one)?),
+            _ => Self::Joined(Box::new(JoinedArchives::open(folders)?)),
+        })
+    }
+
     /// Replays a span, or as much of it as is there.
     ///
     /// # Errors
@@ -47,6 +60,7 @@ impl History {
     pub fn replay(&self, span: Span, player: &mut impl Player) -> Result<Played> {
         match self {
             Self::Archive(archive) => archive.replay(span, player),
+            Self::Joined(archives) => archives.replay(span, player),
             Self::Log(log, settings) => log.play(&settings.plan, span, player),
         }
     }
