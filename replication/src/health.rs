@@ -19,7 +19,7 @@ use crate::summary::Fact;
 use gavel_contract::{Peers, TailArchive, VoteStore};
 use gavel_raft::limits::NODES_MAX;
 use gavel_raft::{NodeSet, PeerState, Role};
-use gavel_types::{Index, LogRecord, Nanos, NodeId, planted};
+use gavel_types::{Index, LogRecord, Nanos, NodeId, SessionSlot, planted};
 
 /// How long records may wait without any of them being stored.
 pub const LOG_STALL_NS: u64 = 2_000_000_000;
@@ -160,7 +160,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         heartbeats * self.heartbeat_ns > limit_ns && heartbeats > self.fitness.stall_heartbeats
     }
 
-    /// True if a majority has lost this node's order address, and no client's request arrives there.
+    /// True if a majority has lost this node's order address, and no request arrives there.
     fn is_unreachable(&mut self) -> bool {
         if !self.is_lost_by_majority() {
             self.health.unreached = None;
@@ -279,7 +279,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
 fn is_request_since(LogRecord { stamp, command }: &LogRecord, since: Nanos) -> bool {
     // Before version 6 of the rules, a record has no receive time.
     let arrived = if command.received.0 == 0 { stamp.time } else { command.received };
-    command.client_seq.0 > 0 && arrived > since
+    command.session != SessionSlot::NONE && command.client_seq.0 > 0 && arrived > since
 }
 
 #[cfg(test)]
@@ -288,11 +288,11 @@ mod tests {
     use gavel_types::{Command, CommandKind, SeqNo, Stamp};
 
     #[test]
-    fn a_quote_shows_that_clients_reach_the_leader_and_a_tick_does_not() {
+    fn a_quote_shows_that_clients_reach_the_leader_and_its_own_numbered_record_does_not() {
         let stamp = Stamp { time: Nanos(9), ..Stamp::default() };
-        let kind = CommandKind::MassQuote.code();
-        let quote = Command { kind, client_seq: SeqNo(1), received: Nanos(5), ..Command::tick() };
+        let own = Command { client_seq: SeqNo(1), received: Nanos(5), ..Command::tick() };
+        let quote = Command { kind: CommandKind::MassQuote.code(), session: SessionSlot(0), ..own };
         let shows = |command, since| is_request_since(&LogRecord { stamp, command }, Nanos(since));
-        assert!(shows(quote, 4) && !shows(quote, 5) && !shows(Command::tick(), 4));
+        assert!(shows(quote, 4) && !shows(quote, 5) && !shows(own, 4));
     }
 }

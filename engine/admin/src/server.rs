@@ -53,7 +53,8 @@ struct Connection {
 /// When a connection last carried an authenticated request.
 type LastUsed = Arc<Mutex<Option<Instant>>>;
 
-/// Serves a port and a Unix socket until the process ends. The threads inherit the caller's CPU affinity.
+/// Serves a port and a Unix socket until the process ends. The threads inherit the caller's CPU
+/// affinity.
 ///
 /// # Errors
 /// If the system refuses a thread or a file descriptor.

@@ -40,6 +40,7 @@ pub mod events;
 pub mod exit;
 mod feed;
 pub mod history;
+mod node_kind;
 mod observe;
 pub mod poison;
 mod poll_with_deadline;

@@ -13,8 +13,8 @@
 
 use super::peer_rpc::{self, Others};
 use super::replicator_handle::ReplicatorHandle;
-use crate::disk::log_reassembly::Source;
 use crate::disk::log_repair::{Part, Search};
+use crate::disk::offline::log_reassembly::Source;
 use crate::disk::vote_file;
 use crate::events::event;
 use anyhow::{Context, Error, Result};

@@ -15,7 +15,8 @@
 
 use super::offline::StoredLog;
 pub use super::vote_file::{is_member, is_superseded, vouched};
-use super::{members_file, node_kind, stored_config, vote_file};
+use super::{members_file, stored_config, vote_file};
+use crate::node_kind;
 use crate::start::config_override_files;
 use gavel_contract::Now;
 use gavel_io::atomic_file::{Care, replace};

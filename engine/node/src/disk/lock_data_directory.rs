@@ -1,7 +1,8 @@
 //! Locks a data directory for a node, unless it holds something else.
 
-use super::{backup, node_kind};
+use super::backup;
 use crate::exit::Failure;
+use crate::node_kind;
 use gavel_contract::LogReader;
 use gavel_io::storage::{LogDirectory, SegmentReader};
 use std::path::Path;

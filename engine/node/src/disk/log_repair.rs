@@ -12,8 +12,8 @@
 //! Limits: the records after the damage are held in memory, compressed. [`PART_RECORDS_MAX`].
 //! Not here: when a member repairs its log, and how it asks its peers (cluster/log_repair.rs).
 
-use super::log_reassembly::Source;
 use super::offline::StoredLog;
+use super::offline::log_reassembly::Source;
 use super::vote_file;
 use crate::events::event;
 use anyhow::{Context, Result, ensure};

@@ -41,7 +41,7 @@ impl LedgerExport {
         Rows::new(format, if self.lists_transfers { TRANSFER_COLUMNS } else { POSTING_COLUMNS })
     }
 
-    /// True if the export asks for the sender, and the number, that a transfer's text id stands for.
+    /// True if the export asks for the sender and number that a transfer's text id stands for.
     fn names_reentered(&self, asked: &Transfer) -> bool {
         let Some(sender) = self.id.as_ref().filter(|_| asked.is_reentry) else { return false };
         let number = self.number.or_else(|| asked.id.as_str().rsplit_once('#')?.1.parse().ok());

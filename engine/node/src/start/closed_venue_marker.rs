@@ -3,6 +3,7 @@
 //! Invariants: the file counts only for the first record of a new history, and is removed once that
 //! record is committed.
 
+use crate::node_kind;
 use gavel_config::Settings;
 use gavel_io::atomic_file::{Care, replace};
 use gavel_io::storage::Identity;
@@ -20,7 +21,7 @@ const OPEN: &str = "start-open";
 /// # Errors
 /// If the directory cannot be written.
 pub fn set(data: &Path, is_closed: bool) -> io::Result<()> {
-    if is_closed && !crate::disk::node_kind::is_hosted(data) {
+    if is_closed && !node_kind::is_hosted(data) {
         Identity::require_closed_start(data).map_err(|why| io::Error::other(why.to_string()))?;
         return replace(&data.join(NAME), b"", Care::Durable);
     }

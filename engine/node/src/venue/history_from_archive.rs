@@ -6,8 +6,8 @@
 //! Limits: [`LOOK_BACK_NS`], [`ARCHIVE_POLL`]; the memory of one machine, and a copy of the stores
 //! under TMPDIR.
 
-use crate::disk::log_reassembly::{Chain, Leg, Replay, Source, despite_damage};
 use crate::disk::offline::Moment;
+use crate::disk::offline::log_reassembly::{Chain, Leg, Replay, Source, despite_damage};
 use crate::events::event;
 use crate::start::resource_checks;
 use anyhow::{Context, Error, Result, ensure};

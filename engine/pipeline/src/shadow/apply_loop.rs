@@ -424,8 +424,8 @@ impl<M: OrderMachine, R: LogReader> Following<M, R> {
         Header { begins_log: self.scrubber.damage() == Some(Damage::Log), ..header }
     }
 
-    /// Removes the snapshots that are no longer kept. An undamaged one stays while a
-    /// member fetches it, or while its log is held for the archive, which may have to continue with it.
+    /// Removes the snapshots that are no longer kept. An undamaged one stays while a member fetches
+    /// it, or while its log is held for the archive, which may have to continue with it.
     /// Call it only once the newest snapshot's name is durable.
     fn prune<F: FileStore, C: Codec>(&mut self, context: &mut Context<F, C>) {
         let Context { files, needed, links, .. } = context;

@@ -1,4 +1,4 @@
-//! A cluster of real processes whose members have host names or are far apart, and whose key is changed.
+//! A cluster of real processes whose members have host names or are far apart, or change their key.
 
 use crate::members::while_trading;
 use crate::rule::{binary, cluster, trade, wait};

@@ -7,7 +7,7 @@
 use super::files::give_to_owner;
 use super::restore_sources::Sources;
 use crate::disk::archive_folder::{Folder, OwnFolder};
-use crate::disk::log_reassembly::{Leg, Source, merge};
+use crate::disk::offline::log_reassembly::{Leg, Source, merge};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_contract::Clock;
 use gavel_io::clock::SystemClock;

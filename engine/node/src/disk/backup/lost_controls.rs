@@ -7,7 +7,7 @@
 //! Limits: [`NAMED_MAX`], [`PARTS_MAX`].
 
 use super::records_to_keep::Selection;
-use crate::disk::log_reassembly::{Source, merge};
+use crate::disk::offline::log_reassembly::{Source, merge};
 use gavel_api::model::Note;
 use gavel_types::{
     Body, FixEntry, Index, InstrumentEntry, KeyEntry, KillAction, Listing, LogRecord,

@@ -1,6 +1,7 @@
 //! The manifest that describes a backup. It is written last: without it a backup is incomplete.
 
-use crate::disk::{node_kind, stored_config};
+use crate::disk::stored_config;
+use crate::node_kind;
 use anyhow::{Context, Result, ensure};
 use gavel_types::Index;
 use serde::{Deserialize, Serialize};

@@ -19,7 +19,8 @@ mod source_node_staleness_check;
 mod undecided_poison_record;
 
 use super::offline::{self, StoredLog};
-use super::{node_kind, stored_config};
+use super::stored_config;
+use crate::node_kind;
 use crate::poison::crash_report::Suspect;
 use crate::poison::guarded_replay::Poisoned;
 use crate::start::config_override_files::REHEARSAL;
@@ -37,7 +38,6 @@ pub use point_in_time_replay::{Counts, Rebuilt, Undone, dry_run};
 pub(crate) use restore::is_unfinished;
 pub use restore::{Restored, check, restore};
 pub use restore_sources::Request;
-pub(crate) use restore_sources::plan_for;
 pub use source_node_staleness_check::why_stale;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};

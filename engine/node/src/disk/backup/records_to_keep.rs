@@ -6,8 +6,8 @@
 
 use super::restore_sources::Sources;
 use super::undecided_poison_record;
-use crate::disk::log_reassembly::{Chain, Extent, Leg, Source, merge};
 use crate::disk::offline::Moment;
+use crate::disk::offline::log_reassembly::{Chain, Extent, Leg, Source, merge};
 use crate::disk::vote_file;
 use crate::events::flight_recorder;
 use crate::poison::applied_high_water_mark;

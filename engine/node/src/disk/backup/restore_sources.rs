@@ -3,9 +3,10 @@
 use super::files::Target;
 use super::manifest::{self, Damaged, Manifest};
 use crate::disk::archive_folder::digest;
-use crate::disk::log_reassembly::Source;
+use crate::disk::offline::log_reassembly::{Source, plan_for};
 use crate::disk::offline::{self, Moment, StoredArchive};
-use crate::disk::{node_kind, stored_config};
+use crate::disk::stored_config;
+use crate::node_kind;
 use crate::start::config_override_files::REHEARSAL;
 use anyhow::{Result, bail, ensure};
 use gavel_config::Settings;
@@ -13,7 +14,6 @@ use gavel_contract::{FileName, Plan};
 use gavel_io::file_store;
 use gavel_pipeline::Given;
 use gavel_raft::ClusterGeneration;
-use gavel_replication::each_limit;
 use gavel_types::{Index, Term};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -197,22 +197,4 @@ fn compare(sources: &[Source], identities: &[Identity]) -> Result<()> {
         }
     }
     Ok(())
-}
-
-/// The configured plan or the default one, with the instruments and limits that archives record.
-pub(crate) fn plan_for(sources: &[Source], settings: Option<Settings>) -> Result<Plan> {
-    let configured = settings.as_ref().map(|it| Given::of(&it.plan));
-    let plan = settings.unwrap_or_else(Settings::embedded).plan;
-    let archived = sources.iter().filter_map(|it| it.head).map(|head| head.venue_limits());
-    let limits = archived.chain(configured.as_ref().map(Given::limits));
-    let limits = limits.reduce(|one, other| each_limit(&one, &other, u32::max));
-    let Some((founding, limits)) = sources.iter().find_map(Source::founding).zip(limits) else {
-        return Ok(plan);
-    };
-    let plan = founding.plan(limits, plan);
-    ensure!(
-        configured.is_none_or(|it| it.instruments() == Given::of(&plan).instruments()),
-        "the archive was written with other instruments or conventions than --config has"
-    );
-    Ok(plan)
 }

@@ -4,7 +4,7 @@
 //! without the bug would apply it all the same, and so book a withdrawal that was never paid.
 
 use super::restore_sources::Sources;
-use crate::disk::log_reassembly::{Chain, Source};
+use crate::disk::offline::log_reassembly::{Chain, Source};
 use crate::poison::applied_high_water_mark;
 use crate::poison::crash_report::Suspect;
 use gavel_types::{Index, Stamp};

@@ -4,9 +4,8 @@
 //! Limits: opening them reads the header of each file.
 
 use super::Replayed;
+use super::log_reassembly::{Chain, Snapshot, Source, merge, plan_for};
 use super::replay::{Played, Player, Run, Span};
-use crate::disk::backup::plan_for;
-use crate::disk::log_reassembly::{Chain, Snapshot, Source, merge};
 use anyhow::{Context, Result, ensure};
 use gavel_contract::Plan;
 use gavel_pipeline::archive::Gap;

@@ -9,11 +9,13 @@
 mod archive;
 mod joined_archives;
 mod log_reader;
+pub(crate) mod log_reassembly;
 mod replay;
 mod replay_log_or_archive;
 
 pub use super::truncated_records::read as read_orphans;
-use super::{node_kind, stored_config, vote_file};
+use super::{stored_config, vote_file};
+use crate::node_kind;
 use crate::poison::guarded_replay;
 use crate::start::path_expansion::Origin;
 use anyhow::{Context, Result, anyhow, bail, ensure};

@@ -7,7 +7,8 @@
 use super::archive::StoredArchive;
 use super::joined_archives::JoinedArchives;
 use super::replay::{Moment, Played, Player, Run, Span};
-use super::{Replayed, StoredLog, configuration, node_kind, read_records};
+use super::{Replayed, StoredLog, configuration, read_records};
+use crate::node_kind;
 use anyhow::{Result, anyhow, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;

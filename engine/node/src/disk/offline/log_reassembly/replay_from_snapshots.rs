@@ -1,7 +1,7 @@
 //! Chooses the snapshots from which a replay begins, and runs it.
 
 use super::{Chain, Snapshot, Source, merge};
-use crate::disk::offline::Moment;
+use crate::disk::offline::replay::Moment;
 use anyhow::{Context, Error, Result, bail};
 use gavel_book::Book;
 use gavel_contract::{FileName, FileStore, Plan};

@@ -4,12 +4,13 @@
 
 use super::{Extent, Location, Snapshot, intact_block_scan};
 use crate::disk::archive_folder::{Folder, MEMO};
-use crate::disk::offline::StoredArchive;
+use crate::disk::offline::archive::StoredArchive;
 use crate::disk::vote_file;
 use crate::poison::guarded_replay;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_api::lock;
 use gavel_book::Book;
+use gavel_config::Settings;
 use gavel_contract::Plan;
 use gavel_io::clock::SystemClock;
 use gavel_io::file_store::DataFiles;
@@ -17,6 +18,7 @@ use gavel_io::zstd_codec::Zstd;
 use gavel_journal::LogPoint;
 use gavel_pipeline::archive::{FileKind, Founding, Head, Header, Memo, Reader};
 use gavel_pipeline::{Given, Vouched, snapshot};
+use gavel_replication::each_limit;
 use gavel_session::Sessioned;
 use gavel_types::{Index, LogId, LogRecord, Stamp};
 use std::collections::BTreeMap;
@@ -60,6 +62,24 @@ pub(crate) fn despite_damage<T>(
             return outcome;
         }
     }
+}
+
+/// The configured plan or the default one, with the instruments and limits that archives record.
+pub(crate) fn plan_for(sources: &[Source], settings: Option<Settings>) -> Result<Plan> {
+    let configured = settings.as_ref().map(|it| Given::of(&it.plan));
+    let plan = settings.unwrap_or_else(Settings::embedded).plan;
+    let archived = sources.iter().filter_map(|it| it.head).map(|head| head.venue_limits());
+    let limits = archived.chain(configured.as_ref().map(Given::limits));
+    let limits = limits.reduce(|one, other| each_limit(&one, &other, u32::max));
+    let Some((founding, limits)) = sources.iter().find_map(Source::founding).zip(limits) else {
+        return Ok(plan);
+    };
+    let plan = founding.plan(limits, plan);
+    ensure!(
+        configured.is_none_or(|it| it.instruments() == Given::of(&plan).instruments()),
+        "the archive was written with other instruments or conventions than --config has"
+    );
+    Ok(plan)
 }
 
 impl Source {
