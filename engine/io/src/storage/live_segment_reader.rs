@@ -92,11 +92,15 @@ impl Files {
     /// Fills aligned memory from an aligned place on; returns how many bytes there were.
     fn fill(&mut self, segment: SegmentNo, at: u64, into: &mut [u8]) -> Result<usize, StoreFault> {
         let path = self.path(segment);
-        loop {
+        let mut done = 0;
+        // A read also ends early before an unreadable sector, of which only the next one tells.
+        while done < into.len() {
+            let at = at + done as u64;
             self.open(segment)?;
             let (_, file) = self.open.as_ref().expect("the segment was just opened");
-            match faults::call(Step::Read, &path, || file.read_at(into, at)) {
-                Ok(bytes) => return Ok(bytes),
+            match faults::call(Step::Read, &path, || file.read_at(&mut into[done..], at)) {
+                Ok(0) => break,
+                Ok(bytes) => done += bytes,
                 Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
                 // The device has larger sectors, and statx did not report that.
                 Err(e) if self.direct && direct_io_check::is_misaligned(&e) => {
@@ -109,6 +113,7 @@ impl Files {
                 }
             }
         }
+        Ok(done)
     }
 }
 
@@ -154,6 +159,26 @@ impl LogReader for TailingReader {
 mod tests {
     use super::*;
     use crate::storage::SegmentReader;
+
+    /// The process's own memory stands in for the disk: a page beyond a mapped file is unreadable.
+    #[test]
+    fn an_unreadable_sector_is_a_fault_and_not_the_end_of_the_segment() {
+        let directory = tempfile::tempdir().unwrap();
+        let segment = directory.path().join(file_name(SegmentNo(1)));
+        std::os::unix::fs::symlink("/proc/self/mem", segment).unwrap();
+        // SAFETY: the call names no memory.
+        let page = unsafe { libc::sysconf(libc::_SC_PAGESIZE) } as usize;
+        let file = tempfile::tempfile().unwrap();
+        file.set_len(page as u64).unwrap();
+        let (fd, anywhere) = (std::os::fd::AsRawFd::as_raw_fd(&file), std::ptr::null_mut());
+        // SAFETY: a new mapping, which the process itself never reads.
+        let at =
+            unsafe { libc::mmap(anywhere, 2 * page, libc::PROT_READ, libc::MAP_SHARED, fd, 0) };
+        let mut reader = TailingReader::new(directory.path()).unwrap();
+        let mut read = |bytes| reader.read(SegmentNo(1), at.addr() as u64, &mut vec![0; bytes]);
+        assert_eq!(read(page), Ok(page));
+        assert!(read(2 * page).is_err());
+    }
 
     #[test]
     fn any_range_is_read_as_the_other_reader_reads_it() {
