@@ -1,6 +1,6 @@
 ---
 # Founds the cluster anew from gavel_backup_archive, on the old hosts or on fresh ones. Orders after
-# the backup remain only in the data and the archives that are set aside.
+# the backup remain only in the data that is set aside, and in the archives' subfolders `undone-*`.
 - name: Run the preflight checks
   ansible.builtin.import_playbook: plays/preflight.yml
   vars:
@@ -47,14 +47,6 @@
         tasks_from: restore
       when: inventory_hostname == gavel_voters[0].host and not ansible_check_mode
 
-    - name: Cut the archive back to the restored record
-      ansible.builtin.import_role:
-        name: gavel_node
-        tasks_from: set_archive_aside
-      vars:
-        gavel_node_files_to_go: later
-      when: not ansible_check_mode
-
     - name: Tune the host
       ansible.builtin.import_role:
         name: gavel_tuning
@@ -67,20 +59,13 @@
 - name: Wait for the cluster
   ansible.builtin.import_playbook: plays/join.yml
 
-# The restored node has the longest log, so it goes first in a folder that the members share.
-- name: Continue the archives
+- name: Check the archives
   hosts: gavel
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Continue that of the restored node
+    - name: Wait for the archive
       ansible.builtin.import_role:
         name: gavel_node
-        tasks_from: continue_archive
-      when: inventory_hostname == gavel_voters[0].host and not ansible_check_mode
-
-    - name: Continue the others
-      ansible.builtin.import_role:
-        name: gavel_node
-        tasks_from: continue_archive
-      when: inventory_hostname != gavel_voters[0].host and gavel_self.role != 'witness' and not ansible_check_mode
+        tasks_from: await_archive
+      when: gavel_self.role != 'witness' and not ansible_check_mode

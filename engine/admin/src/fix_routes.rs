@@ -102,6 +102,11 @@ pub(crate) fn set_numbers(call: &Call) -> Result<Change, Problem> {
     change(VenueChange::FixNumbers(call.parameter.clone(), call.json()?))
 }
 
+pub(crate) fn confirm_rollback(call: &Call) -> Result<Change, Problem> {
+    let Empty {} = call.json()?;
+    change(VenueChange::ConfirmRollback)
+}
+
 fn amend_with(call: &Call, mut session: FixSession) -> Result<Change, Problem> {
     session.name = name_in_path(call, session.name)?;
     change(VenueChange::Amend(VenueFile { fix_session: vec![session], ..VenueFile::default() }))

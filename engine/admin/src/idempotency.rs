@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 const KEYS_MAX: usize = 4_096;
 pub(crate) const RECONCILE_ROUTE: &str = "POST /admin/ledger/reconcile";
 pub(crate) const OPEN_ROUTE: &str = "POST /admin/venue/open";
+pub(crate) const CONFIRM_ROLLBACK_ROUTE: &str = "POST /admin/fix/confirm_rollback";
 
 #[derive(Default)]
 pub(crate) struct Answers(Mutex<VecDeque<Arc<Answer>>>);
@@ -29,9 +30,10 @@ struct Answer {
 
 /// Digests of the user's Idempotency-Key and of the request; `None` without a key, or in a dry run.
 /// Transfers have none either: their ids make a repeat safe, and their answers are large.
-/// Nor has a reconciliation or an opening: a restore undoes it, but would keep its key.
+/// Nor have the steps after a recovery: a restore undoes them, but would keep their keys.
 pub(crate) fn digests(call: &Call) -> Option<[String; 2]> {
-    let is_exempt = [TRANSFERS_ROUTE, RECONCILE_ROUTE, OPEN_ROUTE].contains(&&*call.request);
+    let exempt = [TRANSFERS_ROUTE, RECONCILE_ROUTE, OPEN_ROUTE, CONFIRM_ROLLBACK_ROUTE];
+    let is_exempt = exempt.contains(&&*call.request);
     let counts = call.is_dry_run() == Ok(false) && !is_exempt;
     let key = call.header("idempotency-key").filter(|_| counts)?;
     Some([sha256_hex(format!("{}\n{key}", call.user().name).as_bytes()), call.hash(&call.body)])

@@ -403,6 +403,11 @@ pub(crate) static ROUTES: &[Route] = &[
         fix_routes::set_numbers,
     )
     .needs::<FixNumbers>(),
+    change(
+        crate::idempotency::CONFIRM_ROLLBACK_ROUTE,
+        "Open the FIX sessions that a rollback has closed",
+        fix_routes::confirm_rollback,
+    ),
     change("POST /admin/ack_rule", "Change the acknowledgement rule", |call| {
         call.json().map(Change::SetAckRule)
     })

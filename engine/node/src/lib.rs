@@ -53,7 +53,7 @@ pub mod void_poison_record;
 pub use accepted_client_keys::log_refusal;
 pub use cluster::site_switch_checks;
 pub use control::{digest_comparison, membership_requests};
-pub use disk::{backup, force_single_node, offline, state_digest};
+pub use disk::{backup, force_single_node, offline, set_aside, state_digest};
 pub use observe::health_issues;
 pub use run::{directory_node, matching_node};
 pub use start::{closed_venue_marker, directory_server_credentials, resource_checks};

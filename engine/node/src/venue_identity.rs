@@ -15,28 +15,35 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::{MetadataExt, chown};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// The file's name in the data directory.
 pub const FILE: &str = "identity.pem";
 
-/// Copies the file from the first of `sources` that has it. False if none has.
+/// The file by which a restore says that it has found no identity. It later holds the fingerprint
+/// of the one that the node has made or fetched instead.
+const LOST: &str = "identity-lost";
+
+/// Gives a restored data directory the file of the first of `sources` that has it, or else lets it
+/// keep its own. False if none has one.
 ///
 /// # Errors
 /// If it cannot be read or written.
 pub fn carry_over(sources: &[&Path], data: &Path) -> io::Result<bool> {
-    let Some(file) = sources.iter().map(|dir| dir.join(FILE)).find(|it| it.is_file()) else {
-        return Ok(false);
-    };
-    let copy = data.join(FILE);
-    replace(&copy, &fs::read(file)?, Care::DurablePrivate)?;
-    chown(copy, Some(data.metadata()?.uid()), None).map(|()| true)
+    let found = sources.iter().chain([&data]).map(|it| it.join(FILE)).find(|it| it.is_file());
+    let pem = found.as_ref().map(fs::read).transpose()?;
+    let path = data.join(if found.is_some() { FILE } else { LOST });
+    replace(&path, &pem.unwrap_or_default(), Care::DurablePrivate)?;
+    chown(path, Some(data.metadata()?.uid()), None).map(|()| found.is_some())
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct VenueIdentity {
     pub(crate) own: Arc<OnceLock<Identity>>,
     pub(crate) trouble: Mutex<Option<Trouble>>,
+    /// True if `own` has replaced an identity that a restore has not found.
+    is_replacement: AtomicBool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,16 +55,12 @@ pub(crate) enum Trouble {
 }
 
 impl VenueIdentity {
-    /// Reads the file. A single node makes it if there is none.
+    /// Reads the file, if there is one.
     pub(crate) fn open(&self, settings: &Settings) -> Result<(), Failure> {
         let path = settings.data_dir.join(FILE);
         let identity = match gavel_text::read(&path) {
             Ok(pem) => Identity::from_pem(&pem),
             Err(_) if path.symlink_metadata().is_err_and(|it| it.kind() == ErrorKind::NotFound) => {
-                if settings.cluster.is_none() {
-                    *lock(&self.trouble) =
-                        self.adopt(&settings.data_dir, Identity::generate()).err();
-                }
                 return Ok(());
             }
             Err(why) => Err(why.to_string()),
@@ -70,6 +73,9 @@ impl VenueIdentity {
                 path.display()
             ))
         })?;
+        let made = gavel_text::read(&settings.data_dir.join(LOST));
+        let is_replacement = made.is_ok_and(|it| it == identity.fingerprint().to_string());
+        self.is_replacement.store(is_replacement, Relaxed);
         self.own.get_or_init(|| identity);
         Ok(())
     }
@@ -112,6 +118,21 @@ impl VenueIdentity {
         })
     }
 
+    /// Says that a restored venue may have a new identity. It counts until the venue is opened.
+    pub(crate) fn replacement_issue(&self) -> Option<HealthIssue> {
+        let fingerprint = self.fingerprint().filter(|_| self.is_replacement.load(Relaxed))?;
+        Some(HealthIssue::new(
+            Severity::Warning,
+            "identity_lost",
+            "The restore has found no identity.pem. Unless another member had it, firms do not \
+             trust this venue.",
+            &format!(
+                "If firms know another fingerprint than {fingerprint}, put your copy into every \
+                 member's data directory and restart them, or give the firms this one."
+            ),
+        ))
+    }
+
     /// Stores an identity, and only then serves it.
     pub(crate) fn adopt(
         &self,
@@ -123,6 +144,12 @@ impl VenueIdentity {
         replace(&path, identity.pem().as_bytes(), Care::DurablePrivate).map_err(|why| {
             Trouble::Missing(format!("{} cannot be written: {why}", path.display()))
         })?;
+        if data.join(LOST).exists() {
+            self.is_replacement.store(true, Relaxed);
+            // After a failure, only a restart would forget the health issue.
+            let fingerprint = identity.fingerprint().to_string();
+            let _ = replace(&data.join(LOST), fingerprint.as_bytes(), Care::Durable);
+        }
         event!(
             IdentityStored,
             "the venue's fingerprint is {}. Keep a copy of {}: no backup holds it",

@@ -206,6 +206,7 @@ fn planned<'a>(
             planner.set_fix_numbers(name, *numbers)?;
             return Ok(planner);
         }
+        VenueChange::ConfirmRollback => return Ok(planner.confirm_rollback()),
         VenueChange::Split(word, split, key) => {
             return planner.split(word, split, key.as_deref()).map(|()| planner);
         }

@@ -39,6 +39,8 @@ pub struct VenueState {
     pub(crate) session_firms: BTreeMap<SessionUuid, FirmId>,
     /// The FIX sessions by id.
     pub fix: BTreeMap<u64, FixInForce>,
+    /// When a rollback has closed each FIX session that has not logged on since.
+    pub(crate) closed_fix: BTreeMap<u64, Nanos>,
     pub(crate) orders_max: u32,
     pub(crate) assets: Vec<Asset>,
     /// The accounts from which no money may leave.
@@ -173,6 +175,12 @@ impl ClientKey {
 }
 
 impl FixInForce {
+    /// True unless an operator has set the session's numbers after the rollback at this time.
+    #[must_use]
+    pub fn is_closed(&self, rollback: Nanos) -> bool {
+        self.terms.numbers.is_none_or(|(_, set_ns)| set_ns <= rollback.0)
+    }
+
     /// The text that the reference data keeps with the session.
     pub(crate) fn text(&self) -> String {
         serde_json::to_string(&self.terms).expect("it is only text and numbers")
@@ -206,6 +214,7 @@ impl VenueState {
             is_unreconciled: book.ledger().is_some_and(|it| it.status().is_unreconciled),
             is_closed: book.is_closed(),
             blocked_sessions: machine.blocked_sessions().collect(),
+            closed_fix: machine.closed_fix_sessions().collect(),
             scoped: book.scoped_limits().to_vec(),
             protections: ((0..).map_while(|nth| book.nth_protection(nth)))
                 .map(|it| (it.account, it.of_venue))
@@ -262,10 +271,13 @@ impl VenueState {
         self.index_names();
     }
 
-    /// True if some FIX session has live orders.
-    #[must_use]
-    pub fn has_fix_orders(&self) -> bool {
-        self.fix.values().any(|it| it.orders > 0)
+    /// The ids of the enabled FIX sessions for which no operator has confirmed the last rollback.
+    pub(crate) fn unconfirmed_fix_sessions(&self) -> impl Iterator<Item = u64> {
+        let is_unconfirmed = |id: &u64, since: &Nanos| {
+            let session = self.fix.get(id);
+            session.is_some_and(|it| it.terms.definition.disabled.is_none() && it.is_closed(*since))
+        };
+        self.closed_fix.iter().filter(move |(id, since)| is_unconfirmed(id, since)).map(|it| *it.0)
     }
 
     pub(crate) fn asset(&self, id: AssetId) -> Option<Asset> {

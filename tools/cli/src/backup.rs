@@ -39,15 +39,14 @@ pub(crate) struct BackupArgs {
 /// Options of `gavel data restore`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(
-    after_help = "For a whole cluster: stop every node, move every data directory aside, restore \
-    on ONE node, start all. Keep the old directories: they may hold the archive and the venue's \
-    identity. Exit status 1 if the backup is damaged."
+    after_help = "For a whole cluster: stop every node, run `gavel data set-aside` on each, \
+    restore on ONE node, start all. Exit status 1 if the backup is damaged."
 )]
 pub(crate) struct RestoreArgs {
     /// A backup, an archive, or the data directory of a stopped node. With --as-venue, an archive
     /// gains the kept records that it lacks; nothing else is changed.
     source: PathBuf,
-    /// The data directory to fill: new or empty. Run as root, the files get its owner.
+    /// The data directory to fill: new, empty or set aside. Run as root, the files get its owner.
     #[arg(required_unless_present_any = ["check", "dry_run"])]
     data_dir: Option<PathBuf>,
     /// Also take records from this archive; may be repeated.
@@ -131,17 +130,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     let done = format!("restored to {}", data.display());
     match with_progress(args, |request| backup::restore(request, data))? {
         Restored::Unpacked(manifest) => report_backup(&done, began, args.json, &manifest)?,
-        Restored::Rebuilt(rebuilt) => {
-            report_rebuilt(&done, began, args.json, &rebuilt)?;
-            if args.as_venue && !args.json {
-                println!(
-                    "If a node's archive does not end with record {}, move it away and keep it. \
-                     If it does and is the folder `archive` of an old data directory, move it into \
-                     the new one.",
-                    rebuilt.index
-                );
-            }
-        }
+        Restored::Rebuilt(rebuilt) => report_rebuilt(&done, began, args.json, &rebuilt)?,
     }
     if args.as_venue {
         carry_identity(args, data)?;
@@ -154,14 +143,10 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
         );
     }
     if !args.json {
-        println!("Start the node. In a cluster, start all others with empty data directories.");
-        println!("A venue with assets refuses withdrawals until `gavel ledger reconcile`.");
+        println!("Start the node. In a cluster, first run `gavel data set-aside` on all others.");
         if !gavel_node::force_single_node::is_directory_node(data) {
             args.opening.print_next_step();
         }
-        println!(
-            "Before that, set again each freeze and kill switch that was made after this state."
-        );
     }
     Ok(Outcome::Success)
 }

@@ -8,6 +8,7 @@ use crate::journal::replay_log::{self, ReplayLogArgs};
 use crate::journal::trace::{self, TraceArgs};
 use crate::journal::{self, JournalVerb};
 use crate::outcome::Outcome;
+use crate::set_aside::{self, SetAsideArgs};
 use crate::snapshot::{self, SnapshotVerb};
 use crate::void::{self, VoidArgs};
 use anyhow::Result;
@@ -35,9 +36,11 @@ pub(crate) enum DataVerb {
     Audit(AuditArgs),
     /// Back up a node, running or not, and verify the backup.
     Backup(BackupArgs),
+    /// Empty a data directory for a restore or a reseed, and keep its data in the subfolder `old`.
+    SetAside(SetAsideArgs),
     /// Make a data directory from a backup, an archive or logs, up to a chosen record.
     Restore(RestoreArgs),
-    /// Void a poison record, at which every node fails, and halt its instrument.
+    /// Void a poison record, at which every node fails. The venue then starts closed.
     Void(VoidArgs),
 }
 
@@ -53,6 +56,7 @@ pub(crate) fn run(verb: &DataVerb) -> Result<Outcome> {
         DataVerb::State(args) => replay_log::run(args),
         DataVerb::Void(args) => void::run(args),
         DataVerb::Backup(args) => backup::backup(args),
+        DataVerb::SetAside(args) => set_aside::run(args),
         DataVerb::Restore(args) => backup::restore(args),
     }
 }

@@ -31,6 +31,7 @@ mod postmortem;
 mod private_file;
 #[cfg(test)]
 mod reference;
+mod set_aside;
 mod snapshot;
 mod steer;
 mod trade;

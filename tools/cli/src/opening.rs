@@ -21,5 +21,9 @@ impl Opening {
         if self.is_closed() {
             println!("Nothing matches until `gavel venue open`.");
         }
+        println!(
+            "Set lost freezes and kill switches again. `gavel venue open --dry-run` lists the \
+             other steps."
+        );
     }
 }

@@ -5,9 +5,9 @@
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::Result;
-use gavel_node::void_poison_record::{Closure, Diagnosis, VoidRequest, decide, diagnose};
+use gavel_node::void_poison_record::{Diagnosis, VoidRequest, decide, diagnose};
 use gavel_text::printable;
-use gavel_types::{CommandKind, Index, Quarantine};
+use gavel_types::{CommandKind, Index};
 use std::path::PathBuf;
 
 /// Options of `gavel data void`.
@@ -17,7 +17,7 @@ pub(crate) struct VoidArgs {
     data_dir: PathBuf,
     /// The record's index, as the node's event `poison_record` names it.
     record: u64,
-    /// Halt all instruments until `gavel venue open`, and not just the one that fails.
+    /// Start closed, as every void does.
     #[arg(long)]
     closed: bool,
     /// State that the members which cannot be reached serve no clients.
@@ -35,11 +35,7 @@ pub(crate) fn run(args: &VoidArgs) -> Result<Outcome> {
     let data = &args.data_dir;
     let (_, settings) = gavel_node::offline::configuration(data, None)?;
     let found = progress::during("replaying", || diagnose(data, &settings, Index(args.record)))?;
-    let request = VoidRequest {
-        closes_venue: args.closed,
-        others_are_down: args.others_are_down,
-        is_dry_run: args.dry_run,
-    };
+    let request = VoidRequest { others_are_down: args.others_are_down, is_dry_run: args.dry_run };
     decide(data, &settings, &found, request)?;
     if args.json {
         let answer = serde_json::json!({
@@ -47,9 +43,9 @@ pub(crate) fn run(args: &VoidArgs) -> Result<Outcome> {
             "failure": found.how,
             "session": found.session,
             "instrument": found.instrument.as_ref().map(|(_, name)| name),
-            "frozen": found.quarantine == Quarantine::Frozen,
+            "frozen": found.instrument.is_some(),
             "rollback": true,
-            "closed": args.closed || found.closes_venue.is_some(),
+            "closed": true,
             "later_records": found.later_records,
             "changed": !args.dry_run,
         });
@@ -66,42 +62,24 @@ fn print(found: &Diagnosis, args: &VoidArgs) {
         println!("Its sender gets a rejection.");
     }
     println!("Later records, none of which was answered, are dropped: {}.", found.later_records);
-    match &found.instrument {
-        Some((id, name)) => {
-            println!("{} is halted until `gavel venue open --symbol {id}`.", printable(name));
-        }
-        None if found.record.command.kind == CommandKind::Transfer.code() => {
-            println!("No instrument is at fault. Each repeat of the transfer is refused.");
-        }
-        None if found.blocks_repeats => println!("No instrument is at fault."),
-        None => println!("No instrument is at fault, so tell the sender not to repeat it."),
-    }
-    if found.quarantine == Quarantine::Frozen {
-        println!("Its orders cannot be cancelled until then. Opening it cancels them all.");
+    println!("The venue is closed until `gavel venue open`.");
+    if let Some((id, name)) = &found.instrument {
+        println!(
+            "{} is frozen until `gavel venue open --symbol {id}`, which cancels all its orders.",
+            printable(name)
+        );
     }
     if found.blocks_repeats {
         println!(
             "The session's requests of that kind are refused until `gavel venue open --sessions`."
         );
-    }
-    match found.closes_venue {
-        Some(Closure::LostControl) => {
-            println!(
-                "The record is an operator's, and has no effect. It may be an emergency stop."
-            );
+    } else if found.instrument.is_none() {
+        match found.record.command.kind == CommandKind::Transfer.code() {
+            true => println!("Each repeat of the transfer is refused."),
+            false => println!("No instrument is at fault, so tell the sender not to repeat it."),
         }
-        Some(Closure::FixOrders) => {
-            println!("FIX sessions have live orders, and cannot cancel them until they log on.");
-        }
-        Some(Closure::ClosedStart) | None => {}
     }
-    if args.closed || found.closes_venue.is_some() {
-        println!("The venue is closed until `gavel venue open`.");
-    }
-    println!(
-        "A member may have answered the record, so this is a rollback. FIX sessions must confirm \
-         it, and withdrawals wait for `gavel ledger reconcile`."
-    );
+    println!("A member may have answered the record, so this is a rollback.");
     if args.dry_run {
         println!("This was a dry run: nothing is changed.");
     } else {

@@ -70,7 +70,6 @@ gavel_node_continues_archive: >-
   {{ gavel_node_archive_state is none
      or gavel_node_archive_state.index | default(0) > gavel_node_restored_index | int
      and not gavel_node_archive_state.error }}
-gavel_node_refuses_archive: "{{ 'another venue or history' in gavel_node_archive_state.error | default('', true) }}"
 
 gavel_node_reload: "{{ ['gavel', 'config', 'reload'] + gavel_node_admin_flags }}"
 gavel_node_admin_flags:

@@ -20,7 +20,7 @@ fn membership(found: &mut HealthIssues, view: &Replication, lag_max_seconds: f64
     match view.member(view.node).map(|own| own.state.as_str()) {
         Some("removed") => {
             let summary = "This node was removed from its cluster and receives no more records.";
-            let action = "Stop it. To use the host again, move its data directory aside and run \
+            let action = "Stop it. To use the host again, run `gavel data set-aside` and \
                           `gavel cluster add`.";
             found.add(Critical, "removed", summary, action).explains("no_leader");
         }

@@ -36,12 +36,12 @@ fn two_histories(found: &mut HealthIssues, view: &Replication) {
          or `gavel cluster alone`. The older one, on {older}, is not served again."
     );
     let action = format!(
-        "Stop {older}, and move the data directory there aside: it may hold the only copy of \
-         undone records. Keep that of {newer}. Then start one node at a time with an empty data \
-         directory. After a site switch, also move its archive aside, and add it with `gavel \
-         cluster add` before you start the next: together they would found an empty cluster. See \
-         \"The way back\" in docs/operating/second-site.md. If the older history is the right one, \
-         see \"When two histories meet\" in docs/operating/backup.md."
+        "Stop {older}, and move the data there aside with `gavel data set-aside`: it may hold the \
+         only copy of undone records. Keep that of {newer}. Then start one node at a time. After a \
+         site switch, add it with `gavel cluster add` before you start the next: together they \
+         would found an empty cluster. See \"Old nodes come back\" in docs/operating/recovery.md. \
+         If the older history is the right one, see \"When two histories meet\" in \
+         docs/reference/rollbacks.md."
     );
     found.add(severity(view, superseded), "two_histories", summary, &action).explains("no_leader");
 }
@@ -53,8 +53,8 @@ fn other_logs(found: &mut HealthIssues, view: &Replication) {
             "No cluster can be founded: {} each hold a log, and only one may.",
             name_nodes(outside)
         );
-        let action = "Keep the log of one node. Stop the others, move their data directories aside \
-                      and start them again. A backup is restored on one node only.";
+        let action = "Keep the log of one node. Stop the others, run `gavel data set-aside` on \
+                      them, and start them. A backup is restored on one node only.";
         found.add(Critical, "several_logs", summary, action).explains("no_leader");
     }
     let absent = &view.directories.absent;
@@ -74,9 +74,9 @@ fn other_logs(found: &mut HealthIssues, view: &Replication) {
         for node in nodes {
             let summary = format!("Node {node} is not admitted: its data directory {why}.");
             let action = format!(
-                "Decide which log is to go on. If that of node {node}: stop all nodes, and move \
-                 the data directory of {} aside. If the cluster's: stop node {node} and all that \
-                 share its log, move their data directories aside, and add them one at a time.",
+                "Decide which log is to go on. If that of node {node}: stop all nodes, and run \
+                 `gavel data set-aside` on {}. If the cluster's: stop node {node} and all that \
+                 share its log, run that command on them, and add them one at a time.",
                 name_nodes(
                     &members.iter().copied().filter(|it| !nodes.contains(it)).collect::<Vec<_>>()
                 )
@@ -137,7 +137,7 @@ fn no_primary(found: &mut HealthIssues, view: &Replication) {
             name_nodes(&seen.without_vote)
         );
         let action = "If the lost disks can be brought back, do so. Otherwise go on with one \
-                      node, or restore a backup: see docs/operating/backup.md.";
+                      node, or restore a backup: see docs/operating/recovery.md.";
         found.add(Critical, "votes_lost", summary, action).explains("no_leader");
     } else if seen.absent.is_empty() && seen.unfit.len() >= voting.max(1) {
         let summary = "No voter can lead: each has a damaged log, a full or stalled disk, a wrong \

@@ -22,7 +22,7 @@ pub(super) fn check(found: &mut HealthIssues, status: &Status) {
         found.add(Warning, "symbols_quarantined", summary, action);
     }
     if let Some(names) = first_names(&venue.blocked_sessions) {
-        let summary = format!("A poison record has blocked logons or queries of {names}.");
+        let summary = format!("A poison record has blocked requests of {names}.");
         let action = "Upgrade to a build without the bug, and then run `gavel venue open \
                       --sessions`.";
         found.add(Warning, "sessions_blocked", summary, action);

@@ -431,6 +431,8 @@ pub enum VenueChange {
     Revoke(String),
     /// Set the sequence numbers of the FIX session with this name.
     FixNumbers(String, super::FixNumbers),
+    /// Confirm the rollback for every FIX session that it has closed.
+    ConfirmRollback,
     /// Compute the coming transitions and FIX resets again, from the primary's tz database.
     AdoptTzdata,
     /// Let withdrawals pass again after a restore or a rollback.

@@ -268,7 +268,7 @@ fn write_snapshot_missing(f: &mut Formatter<'_>, index: Index) -> Result {
         f,
         "the log goes on from another member's snapshot of record {index}, and no intact \
          snapshot reaches that record. A start installs one that was just received. If the \
-         start fails, move the data directory aside and let this member join again"
+         start fails, run `gavel data set-aside` and let this member join again"
     )
 }
 

@@ -74,7 +74,8 @@ impl Node for Service {
     fn history_proof(&self) -> Option<String> {
         let replicator =
             self.reference_handle.replicator.as_ref().filter(|_| !self.is_rehearsal)?;
-        Some(peers()?.prove_history(replicator.history.replacing_generation()?))
+        let generation = replicator.history.replacing_generation()?;
+        self.has_been_in_use().then_some(peers()?.prove_history(generation))
     }
 
     fn take_history_proof(&self, proof: &str) {

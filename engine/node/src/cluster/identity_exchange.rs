@@ -27,13 +27,14 @@ const ASK_LATER_EVERY: Duration = Duration::from_secs(1);
 
 impl VenueIdentity {
     /// Answers the other members, and starts a thread that runs until all have shown the same
-    /// identity.
+    /// identity. A single node makes one only now, so that a refused start leaves none that a
+    /// restore would take for the venue's.
     pub(crate) fn start(self: &Arc<Self>, settings: &Settings) -> Result<(), Failure> {
-        if settings.cluster.is_none() && self.own.get().is_some() {
-            return Ok(());
+        match &settings.cluster {
+            None if self.own.get().is_some() || self.ensure(settings) => return Ok(()),
+            None => {}
+            Some(cluster) => *lock(&self.trouble) = Some(Trouble::Unconfirmed(cluster.plan.node)),
         }
-        *lock(&self.trouble) =
-            settings.cluster.as_ref().map(|it| Trouble::Unconfirmed(it.plan.node));
         let own = Arc::clone(&self.own);
         peer_rpc::answer(TOPIC, move |_| own.get().map_or(NONE, |it| it.pem().as_bytes()).into());
         let own = Arc::clone(self);

@@ -59,8 +59,8 @@ pub(super) fn refuse_second(
     let Some((node, address, _)) = successor else { return Ok(()) };
     Err(format!(
         "node {node} at {address} has already taken this cluster over, and only one node may. To \
-         join it, move {} aside and run `gavel cluster add` there. To go on here instead, stop node \
-         {node} for good, which undoes its trades",
+         join it, run `gavel data set-aside {}` here, and `gavel cluster add` there. To go on here \
+         instead, stop node {node} for good, which undoes its trades",
         data.display()
     ))
 }

@@ -4,14 +4,15 @@
 //! ```text
 //! FOLDER/000000012/000000012345.gva    file 12,345; a thousand files share a subfolder
 //! FOLDER/draft-DISK-NONCE              a file or subfolder that a node is still making
+//! FOLDER/undone-RECORD-HASH/           the files that a rollback has undone, as an archive
 //! FOLDER/pruned                        the number of the first file that is kept
 //! FOLDER/prune.lock                    locked by the process that prunes
 //! DATA/archive.head                    the memo
 //! ```
 //!
-//! Invariants: a file is never replaced or written to once it has its name. Nothing stays open
-//! between two files, so a folder may be mounted again. If the folder's group may write to it,
-//! that group can use every file and subfolder, whichever user has made it.
+//! Invariants: a file is never written to once it has its name, and only a rollback replaces one.
+//! Nothing stays open between two files, so a folder may be mounted again. If the folder's group
+//! may write to it, that group can use every file and subfolder, whichever user has made it.
 //! Not here: what the files hold (gavel-pipeline).
 
 use gavel_contract::{StoreFault, StoreFaultKind};
@@ -182,6 +183,8 @@ pub(crate) struct OwnFolder {
     draft: Option<(PathBuf, WriteBack)>,
     /// True once the drafts that this node left unfinished have been removed.
     is_swept: bool,
+    /// The number of the newest file, if the next one is to take its place.
+    replaced: Option<u64>,
 }
 
 impl OwnFolder {
@@ -189,7 +192,12 @@ impl OwnFolder {
     pub(crate) fn new(folder: &Path, data: &Path, disk: u64) -> Self {
         let folder = Folder(folder.into());
         let prefix = format!("draft-{disk:016x}-");
-        Self { folder, memo: data.join(MEMO), prefix, draft: None, is_swept: false }
+        Self { folder, memo: data.join(MEMO), prefix, draft: None, is_swept: false, replaced: None }
+    }
+
+    /// Hides the newest file, whose place the next file then takes in one step.
+    pub(super) fn replacing(self, newest: u64) -> Self {
+        Self { replaced: Some(newest), ..self }
     }
 
     /// Makes the folder if it is missing, removes this node's old drafts, and shares its files.
@@ -216,7 +224,7 @@ impl ArchiveFiles for OwnFolder {
     type Hash = Sha256;
 
     fn newest(&mut self) -> Result<u64, StoreFault> {
-        self.folder.newest()
+        self.replaced.map_or_else(|| self.folder.newest(), |number| Ok(number - 1))
     }
 
     fn read(&mut self, number: u64, at: u64, into: &mut [u8]) -> Result<usize, StoreFault> {
@@ -252,7 +260,10 @@ impl ArchiveFolder for OwnFolder {
         let named = file.sync().and_then(|()| {
             drop(file);
             self.folder.make_subfolder(&subfolder, &draft.with_extension("folder"))?;
-            name_once(&draft, &path)
+            match self.replaced.take() {
+                Some(_) => fs::rename(&draft, &path),
+                None => name_once(&draft, &path),
+            }
         });
         // Ignore a failure: if the draft was renamed, there is nothing to remove.
         let _ = fs::remove_file(draft);
@@ -289,7 +300,7 @@ fn name_once(draft: &Path, path: &Path) -> io::Result<()> {
     }
 }
 
-fn sync(directory: &Path) -> io::Result<()> {
+pub(super) fn sync(directory: &Path) -> io::Result<()> {
     File::open(directory)?.sync_all()
 }
 

@@ -61,11 +61,9 @@ pub fn next_step(directory: &Path) -> String {
              without the [cluster] section, but then cannot stop old members that come back."
         )
     };
-    let archive = " If its archive has later records, first move that away, and keep it.";
     format!(
-        "{start}{} If the acknowledgement rule asks for two copies or more, nothing is \
-         acknowledged until you change it with `gavel cluster rule`.",
-        if is_hosted { "" } else { archive }
+        "{start} If the acknowledgement rule asks for two copies or more, nothing is \
+         acknowledged until you change it with `gavel cluster rule`."
     )
 }
 
@@ -89,6 +87,13 @@ pub fn question(directory: &Path) -> Result<Question, String> {
     })?;
     let own = cluster.plan.node;
     let roster = members_file::read(directory, &cluster)?;
+    if roster.entry(own).is_none_or(|entry| entry.stage == Stage::Removed) {
+        return Err(format!(
+            "this node was removed from its cluster, so the members would not hear that it goes \
+             on, and could serve beside it. Choose a member. If all are lost, change the cluster's \
+             key, and restore from {name}"
+        ));
+    }
     let others = roster.nodes(|entry| entry.stage != Stage::Removed).iter().filter(|id| *id != own);
     Ok(Question { others: others.map(|id| id.0).collect(), cluster: cluster.name })
 }
@@ -175,6 +180,7 @@ fn keep(directory: &Path, text: &str) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use gavel_replication::RosterEntry;
     use gavel_types::Nanos;
 
     const NOW: Now = Now { mono: Nanos(1), utc: Nanos(2) };
@@ -226,6 +232,22 @@ mod tests {
         switch_site(place.path(), "venue", NOW).unwrap();
         let why = switch_site(place.path(), "venue", NOW).unwrap_err();
         assert!(why.contains("as it is") && why.contains("gavel cluster rule"), "{why}");
+    }
+
+    #[test]
+    fn a_removed_member_does_not_go_on_alone() {
+        let place = tempfile::tempdir().unwrap();
+        let directory = place.path();
+        of_cluster(directory);
+        fs::write(directory.join(vote_file::NAME), "a vote").unwrap();
+        let cluster = stored_config::cluster(directory).unwrap();
+        let roster = members_file::read(directory, &cluster).unwrap();
+        let without_own = roster.entries().map(|it| match it.node == cluster.plan.node {
+            true => RosterEntry { stage: Stage::Removed, ..*it },
+            false => *it,
+        });
+        members_file::write(directory, &without_own.collect()).unwrap();
+        assert!(switch_site(directory, "venue", NOW).unwrap_err().contains("was removed"));
     }
 
     #[test]

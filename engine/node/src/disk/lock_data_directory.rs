@@ -1,6 +1,6 @@
 //! Locks a data directory for a node, unless it holds something else.
 
-use super::backup;
+use super::{backup, set_aside};
 use crate::exit::Failure;
 use crate::node_kind;
 use gavel_contract::LogReader;
@@ -33,14 +33,17 @@ fn lock(data: &Path) -> Result<LogDirectory, Failure> {
     LogDirectory::open(data).map_err(Failure::directory)
 }
 
-/// Why `path` cannot be a data directory, if it is an unfinished restore, a backup, a file or a
-/// dangling link.
+/// Why `path` cannot be a data directory, if a tool has not finished with it, or it is a backup, a
+/// file or a dangling link.
 fn obstacle(path: &Path) -> Option<String> {
     if backup::is_unfinished(path) {
         let name = path.display();
         return Some(format!(
             "the restore into {name} has not finished. Wait for it, or run it again"
         ));
+    }
+    if set_aside::is_unfinished(path) {
+        return Some(format!("`gavel data set-aside {}` has not finished", path.display()));
     }
     if backup::is_backup(path) {
         return Some(format!(

@@ -68,7 +68,7 @@ pub(crate) fn refusal(last: Index, archived: Index) -> String {
     };
     format!(
         "the archive in archive.dir reaches record {archived}, but {found}. Check that the right \
-         disks are mounted. If they are lost, stop all nodes, move their data directories aside, \
-         and run `gavel data restore ARCHIVE DIR --as-venue` on one. {otherwise}"
+         disks are mounted. If they are lost, stop all nodes, run `gavel data set-aside DIR` on \
+         each, and `gavel data restore ARCHIVE DIR --as-venue` on one. {otherwise}"
     )
 }

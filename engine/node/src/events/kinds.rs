@@ -75,6 +75,7 @@ kinds! {
     TradesLost "trades_lost" Warning,
     ArchiveGap "archive_gap" Error,
     ArchiveIncomplete "archive_incomplete" Warning,
+    ArchiveRolledBack "archive_rolled_back" Warning,
     CleanupFailed "cleanup_failed" Warning,
     DayOrdersLeft "day_orders_left" Warning,
     ClockBehind "clock_behind" Warning,

@@ -38,6 +38,7 @@ pub(super) fn add(status: &mut Status, start: &Start, admitted: &Admitted) {
     });
     let needs_tls = exposure != Exposure::Loopback && !guards.allows_plaintext;
     status.issues.extend(start.identity.issue(needs_tls));
+    status.issues.extend(start.identity.replacement_issue().filter(|_| status.venue.closed));
     status.order_port = Some(OrderPort {
         fingerprint: fingerprint.map(|it| it.to_string()),
         plaintext_keys: admitted.plaintext_keys(),

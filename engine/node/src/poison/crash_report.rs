@@ -21,7 +21,7 @@ const NAME: &str = "failed-record.json";
 
 /// What to do about a failure that voiding cannot end.
 pub(crate) const RESTORE_ADVICE: &str = "If it recurs at every node, go back to a time before it \
-    with `gavel data restore DIR NEW-DIR --until TIME --as-venue`";
+    with `gavel data set-aside DIR` and `gavel data restore DIR/old DIR --until TIME --as-venue`";
 
 /// The probe of the machine that recovery fills, and that the executor then takes over.
 static EXECUTOR: LazyLock<Arc<ApplyProbe>> = LazyLock::new(Arc::default);
@@ -103,6 +103,18 @@ pub(crate) fn last_begun() -> LogId {
 pub(crate) fn void_command(data: &Path, index: Index) -> String {
     let word = gavel_api::shell_word(&data.display().to_string());
     format!("gavel data void {word} {index}")
+}
+
+/// What to do if the last process on this data directory has failed at a record.
+#[must_use]
+pub fn advice_for(data: &Path) -> Option<String> {
+    let index = Index(Suspect::read(data)?.index);
+    Some(format!(
+        "the node of {} has failed at record {index}, and waits there if it runs. If no node gets \
+         past that record, run `{}`",
+        data.display(),
+        void_command(data, index)
+    ))
 }
 
 fn report(data: &Path, at: Applying, how: &str) {

@@ -6,4 +6,6 @@
 pub(crate) mod applied_high_water_mark;
 pub(crate) mod crash_report;
 pub mod guarded_replay;
+
+pub use crash_report::advice_for;
 mod hang_detector;

@@ -1,9 +1,10 @@
 //! Runs a node's archiver, and watches it from the main thread.
 //!
-//! Invariants: only the archiver's thread, and one that reads the disk's free space, touch the
+//! Invariants: only the archiver's thread and the folder's own (`watch_folder`) touch the
 //! archive's folder, so a hanging file system stalls nothing else. They are never joined.
 //! Limits: a stopping node waits at most [`DRAIN_TIME`] for its last records to be archived.
 
+use super::archive_after_rollback::AfterRollback;
 use super::background_agent_thread::{self, AfterWork};
 use crate::disk::archive_folder::digest;
 use crate::disk::archive_folder::{MEMO, OwnFolder};
@@ -30,6 +31,7 @@ use gavel_pipeline::archive::{
 use gavel_types::NodeId;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -48,13 +50,14 @@ const FEED_SLOTS: usize = 1 << 16;
 pub(crate) struct Archiving {
     /// The agent, until its thread is started.
     archiver: Option<Archiver<TailingReader, DataFiles, Zstd, OwnFolder>>,
-    /// The links that bound the unarchived log, until their thread is started.
-    hold: Option<HoldHandles>,
+    /// What the watching threads need, until they are started.
+    unwatched: Option<(HoldHandles, AfterRollback, Receiver<()>)>,
+    /// Tells the folder's thread that the archiver has refused the folder.
+    refusals: SyncSender<()>,
     news: Reader<ArchiveStatus>,
     drain: FlagWriter,
     stops_orders: Arc<AtomicBool>,
-    /// The free and the total bytes of the folder's disk.
-    disk: Arc<Mutex<(u64, u64)>>,
+    folder: Arc<Mutex<FolderFacts>>,
     status: ArchiveStatus,
     commit: Watermark,
     /// When the archive last gained a file, or was last seen to hold every committed record.
@@ -63,6 +66,36 @@ pub(crate) struct Archiving {
     began: SystemTime,
     settings: ArchiveSettings,
     memo: PathBuf,
+}
+
+/// What the folder's thread has found.
+#[derive(Clone, Default)]
+struct FolderFacts {
+    /// The free and the total bytes of the folder's disk.
+    disk: (u64, u64),
+    /// True while a rollback explains why the archiver refuses the folder.
+    is_being_fitted: bool,
+    /// Why the folder could not be fitted to a rollback.
+    failure: Option<String>,
+}
+
+/// Reads the disk's free space, and fits a refused folder to the node's history.
+fn watch_folder(
+    mut after_rollback: AfterRollback,
+    (state, refusals): (&ReferenceDataHandle, &Receiver<()>),
+    facts: &Mutex<FolderFacts>,
+) -> ! {
+    loop {
+        // Not under the lock: the folder may hang.
+        let disk = disk_bytes(&after_rollback.folder).unwrap_or_default();
+        lock(facts).disk = disk;
+        let fitted = refusals.recv_timeout(DISK_EVERY).ok().map(|()| after_rollback.fit(state));
+        let is_being_fitted = matches!(fitted, Some(Ok(true)));
+        let failure = fitted.and_then(Result::err).map(|why| format!("{why:#}"));
+        *lock(facts) = FolderFacts { disk, is_being_fitted, failure };
+        // The archiver needs this long for its next attempt.
+        std::thread::sleep(RETRY);
+    }
 }
 
 impl Archiving {
@@ -95,14 +128,23 @@ impl Archiving {
             folder: OwnFolder::new(&settings.dir, &all.data_dir, author.disk),
         };
         let (archiver, handles) = Archiver::new(node, (&all.plan, plan), author, ports);
-        let ArchiveHandles { status: news, drain, hold } = handles;
+        let ArchiveHandles { status: news, drain, vouched, hold } = handles;
+        let after_rollback = AfterRollback {
+            folder: settings.dir.clone(),
+            data: all.data_dir.clone(),
+            plan: all.plan.clone(),
+            author,
+            vouched,
+        };
+        let (refusals, refused) = sync_channel(0);
         Ok(Some(Self {
             archiver: Some(archiver),
-            hold: Some(hold),
+            unwatched: Some((hold, after_rollback, refused)),
+            refusals,
             news,
             drain,
             stops_orders: Arc::default(),
-            disk: Arc::default(),
+            folder: Arc::default(),
             status: ArchiveStatus::default(),
             commit: node.handles.commit.clone(),
             level_at: Instant::now(),
@@ -120,21 +162,14 @@ impl Archiving {
             .map_err(no_thread)
     }
 
-    /// Starts the threads that watch the archive's disk, and the log that waits for the archive.
+    /// Starts the threads that watch the archive's folder, and the log that waits for the archive.
     pub(super) fn watch(&mut self, handle: &Arc<ReferenceDataHandle>) -> Result<(), Failure> {
-        let Some(hold) = self.hold.take() else { return Ok(()) };
+        let Some((hold, after_rollback, refused)) = self.unwatched.take() else { return Ok(()) };
         archive_stop::start(Arc::clone(handle), hold, Arc::clone(&self.stops_orders))
             .map_err(no_thread)?;
-        let folder = self.settings.dir.clone();
-        let disk = Arc::clone(&self.disk);
-        let run = move || {
-            loop {
-                // Not under the lock: the folder may hang.
-                let bytes = disk_bytes(&folder).unwrap_or_default();
-                *lock(&disk) = bytes;
-                std::thread::sleep(DISK_EVERY);
-            }
-        };
+        let state = Arc::clone(handle);
+        let facts = Arc::clone(&self.folder);
+        let run = move || watch_folder(after_rollback, (&state, &refused), &facts);
         let thread = std::thread::Builder::new().name("gavel-arch-disk".into());
         thread.spawn(run).map(drop).map_err(no_thread)
     }
@@ -142,6 +177,10 @@ impl Archiving {
     /// Reads the archiver's status, logs new gaps, and updates the node's figures of the archive.
     pub(super) fn poll(&mut self, diagnosis: &Diagnosis) {
         self.take_news();
+        if self.is_refused() {
+            // The thread may be busy with the last refusal.
+            let _ = self.refusals.try_send(());
+        }
         let mut shown = self.shown();
         if shown.lag_entries == 0 {
             self.level_at = Instant::now();
@@ -175,6 +214,10 @@ impl Archiving {
         }
     }
 
+    fn is_refused(&self) -> bool {
+        matches!(self.status.trouble, Some(Trouble::Foreign(_) | Trouble::Cut(_)))
+    }
+
     fn take_news(&mut self) {
         while let Some(status) = self.news.pop() {
             let before = self.status.head;
@@ -199,13 +242,19 @@ impl Archiving {
         let header = self.status.head.map(|head| head.header);
         let index = header.map_or(0, |header| header.last.index.0);
         let gap = header.filter(|header| header.gaps > 0).map(|header| header.gap);
-        let (disk_free_bytes, disk_size_bytes) = *lock(&self.disk);
+        let FolderFacts { disk, is_being_fitted, failure } = lock(&self.folder).clone();
+        let (disk_free_bytes, disk_size_bytes) = disk;
+        let error = match failure.filter(|_| self.is_refused()) {
+            Some(why) => Some(format!("The folder does not fit this node's log yet: {why}.")),
+            None if is_being_fitted && self.is_refused() => None,
+            None => self.status.trouble.as_ref().map(|trouble| self.explain(trouble)),
+        };
         Archive {
             dir: self.settings.dir.display().to_string(),
             index,
             lag_entries: self.commit.read().index.0.saturating_sub(index),
             head: self.status.head.as_ref().map(head_text),
-            error: self.status.trouble.as_ref().map(|trouble| self.explain(trouble)),
+            error,
             stalled: false,
             stops_orders: self.stops_orders.load(Ordering::Relaxed),
             disk_free_bytes,

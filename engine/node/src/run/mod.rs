@@ -5,6 +5,7 @@
 
 mod agent_schedule;
 mod agent_thread;
+mod archive_after_rollback;
 mod archiving;
 mod authenticator;
 mod background_agent_thread;

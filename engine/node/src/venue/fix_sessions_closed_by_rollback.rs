@@ -22,10 +22,7 @@ impl ReferenceDataHandle {
             Vec::from_iter(machine.closed_fix_sessions().filter(|it| is_enabled(it.0)))
         })?;
         let venue = self.in_force();
-        closed.retain(|(id, since)| {
-            let numbers = venue.fix.get(id).and_then(|it| it.terms.numbers.as_ref());
-            numbers.is_none_or(|(_, set_ns)| *set_ns <= since.0)
-        });
+        closed.retain(|(id, since)| venue.fix.get(id).is_none_or(|it| it.is_closed(*since)));
         Ok(closed.into_iter().map(|(id, _)| id).collect())
     }
 
@@ -42,7 +39,7 @@ impl ReferenceDataHandle {
         let issue = (count > 0).then(|| {
             let summary = format!("FIX sessions are closed after a rollback ({count}).");
             let action = "`gavel fix sessions` lists them. Have each firm confirm the rollback, \
-                          or do so for it with `gavel fix set-numbers`.";
+                          or do so for all with `gavel fix confirm-rollback`.";
             HealthIssue::new(Severity::Warning, "fix_sessions_closed", summary, action)
         });
         if issue != self.examiner.diagnosis.facts().of_fix {

@@ -7,7 +7,9 @@
 //! under TMPDIR.
 
 use crate::disk::offline::Moment;
-use crate::disk::offline::log_reassembly::{Chain, Leg, Replay, Source, despite_damage};
+use crate::disk::offline::log_reassembly::{
+    Chain, LOOK_BACK_NS, Leg, Replay, Source, despite_damage,
+};
 use crate::events::event;
 use crate::start::resource_checks;
 use anyhow::{Context, Error, Result, ensure};
@@ -18,8 +20,6 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// The replay begins with the newest snapshot that is a week old, or with a later one.
-const LOOK_BACK_NS: u64 = 7 * 86_400_000_000_000;
 /// How often the thread looks whether the archive has the last record that is needed.
 const ARCHIVE_POLL: Duration = Duration::from_secs(1);
 

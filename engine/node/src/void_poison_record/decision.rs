@@ -27,8 +27,6 @@ const ATTEMPTS: usize = 3;
 /// What an operator asks for.
 #[derive(Clone, Copy, Debug)]
 pub struct VoidRequest {
-    /// True if all instruments are to be halted.
-    pub closes_venue: bool,
     /// The operator's statement that members which cannot be reached serve no clients.
     pub others_are_down: bool,
     pub is_dry_run: bool,
@@ -165,7 +163,8 @@ pub fn decide(
 ) -> Result<()> {
     let index = diagnosis.record.stamp.index;
     let restore = format!(
-        "Run `gavel data restore {} NEW-DIR --until {} --as-venue` instead",
+        "Instead, run `gavel data set-aside` on every node, and then `gavel data restore {0}/old \
+         {0} --until {1} --as-venue` here",
         data.display(),
         index.0 - 1
     );
@@ -179,9 +178,9 @@ pub fn decide(
     // A member with another build may have finished the record and answered it, and cannot always
     // be asked.
     let failure =
-        gavel_session::Poison { symbol, quarantine: diagnosis.quarantine, is_rollback: true };
-    let closes_venue = request.closes_venue || diagnosis.closes_venue.is_some();
-    let decision = Decision(failure.void(&diagnosis.record, closes_venue));
+        gavel_session::Poison { symbol, quarantine: diagnosis.quarantine(), is_rollback: true };
+    // The record may be an emergency stop, and firms may be locked out: the venue starts closed.
+    let decision = Decision(failure.void(&diagnosis.record, true));
     let mut views = (0..ATTEMPTS).map(|_| PeerView::ask(data, settings, LONG_PATIENCE));
     let peers = views.find(|it| request.others_are_down || !it.has_silent_majority());
     let peers = peers.context(

@@ -6,13 +6,12 @@ use crate::poison::crash_report::RESTORE_ADVICE;
 use crate::poison::guarded_replay::{self, Poisoned};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_config::Settings;
-use gavel_contract::{Applying, Machine, Outbox};
+use gavel_contract::{Machine, Outbox};
 use gavel_journal::LogPoint;
 use gavel_pipeline::Given;
 use gavel_session::void_blocks;
 use gavel_types::{
-    AdminStart, Body, CommandKind, Feature, Index, LogRecord, Quarantine, Report, SessionUuid,
-    SymbolId, Term, TradingPhase,
+    Body, CommandKind, Feature, Index, LogRecord, Quarantine, Report, SessionUuid, SymbolId,
 };
 use gavel_venue::VenueState;
 use std::fmt;
@@ -29,25 +28,22 @@ pub struct Diagnosis {
     pub session: Option<String>,
     /// The instrument in which the record fails, with its name.
     pub instrument: Option<(SymbolId, String)>,
-    pub quarantine: Quarantine,
     /// True if the void makes the venue refuse the sender's later requests of the same kind.
     pub blocks_repeats: bool,
-    /// Why the other instruments must not trade on without an operator's word.
-    pub closes_venue: Option<Closure>,
     /// How many records follow it in this log. None of them was answered.
     pub later_records: u64,
     pub(super) can_be_voided: bool,
 }
 
-/// Why a void closes the venue, although the operator has not asked for that.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Closure {
-    /// The record is the first of a venue that starts closed.
-    ClosedStart,
-    /// The record is an operator's, and may be a kill switch or a halt.
-    LostControl,
-    /// A void is a rollback, which keeps FIX sessions from cancelling their live orders.
-    FixOrders,
+impl Diagnosis {
+    /// The failing instrument is frozen, since a cancel may reach the same bug.
+    pub(super) fn quarantine(&self) -> Quarantine {
+        quarantine(self.instrument.is_some())
+    }
+}
+
+fn quarantine(has_instrument: bool) -> Quarantine {
+    if has_instrument { Quarantine::Frozen } else { Quarantine::None }
 }
 
 impl fmt::Display for Diagnosis {
@@ -76,8 +72,6 @@ pub(super) struct Located {
     pub(super) end: LogPoint,
     /// `None` if the record is not between the two.
     pub(super) record: Option<LogRecord>,
-    /// The term of the record before it.
-    term_before: Term,
 }
 
 impl Located {
@@ -85,15 +79,12 @@ impl Located {
         let log = StoredLog::open(data)?;
         let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
         let mut record = None;
-        let mut term_before = start.last.term;
         let end = log.read(&start, &mut |it| {
             if it.stamp.index == index {
                 record = Some(*it);
-            } else if it.stamp.index < index {
-                term_before = it.stamp.term;
             }
         })?;
-        Ok(Self { log, start, end: end.point(), record, term_before })
+        Ok(Self { log, start, end: end.point(), record })
     }
 }
 
@@ -103,7 +94,7 @@ impl Located {
 /// Unless that is the first record at which the machine fails. If it is, the process keeps the
 /// memory of one machine.
 pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagnosis> {
-    let Located { log, start, end, record, term_before } = Located::of(data, index)?;
+    let Located { log, start, end, record } = Located::of(data, index)?;
     ensure!(index > start.last.index, "record {index} is in a snapshot, so it was applied");
     let record = record.with_context(|| {
         format!(
@@ -140,39 +131,18 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
              void would lose what was acknowledged. Start the build that ran then. {RESTORE_ADVICE}"
         );
     }
-    let begins_rollback = record.stamp.term.follows_rollback(term_before);
-    let asks_closed = matches!(
-        record.command.parse(),
-        Ok(Body::AdminStart(start)) if start.incarnation & AdminStart::CLOSED != 0
-    );
-    let closures = [
-        (Closure::ClosedStart, begins_rollback && asks_closed),
-        (Closure::LostControl, may_be_control(&record)),
-        (Closure::FixOrders, venue.has_fix_orders()),
-    ];
     let symbol = at.symbol.filter(|symbol| venue.symbol_settings(*symbol).is_some());
-    let quarantine = symbol.map_or(Quarantine::None, |it| quarantine(it, &record, &at, &venue));
+    let quarantine = quarantine(symbol.is_some());
     let kind = CommandKind::from_code(record.command.kind);
     Ok(Diagnosis {
         record,
         how,
         session: session.map(|(uuid, key_id)| name_of(uuid, key_id, &venue)),
         instrument: symbol.map(|symbol| (symbol, venue.label(symbol))),
-        quarantine,
         blocks_repeats: kind.is_some_and(|it| void_blocks(it, quarantine, venue.rules)),
-        closes_venue: closures.into_iter().find_map(|(why, holds)| holds.then_some(why)),
         later_records: end.last.index.0 - index.0,
         can_be_voided: venue.rules.has(Feature::RecoveryHalts),
     })
-}
-
-/// True for a record that may stop trading, or lower a limit.
-fn may_be_control(record: &LogRecord) -> bool {
-    match record.command.parse() {
-        Ok(Body::Venue(_) | Body::Operator(_) | Body::Kill(_) | Body::SetRisk(_)) => true,
-        Ok(Body::SetPhase(asked)) => asked.phase == TradingPhase::Halt,
-        _ => false,
-    }
 }
 
 /// A session's id, with the name of its FIX session or else of its key.
@@ -185,22 +155,6 @@ fn name_of(uuid: SessionUuid, key_id: u64, venue: &VenueState) -> String {
         }
         (None, Some(key)) => format!("{uuid} (key {})", key.key.name),
         (None, None) => uuid.to_string(),
-    }
-}
-
-/// Cancels stay possible, unless they are what fails.
-fn quarantine(
-    symbol: SymbolId,
-    record: &LogRecord,
-    at: &Applying,
-    venue: &VenueState,
-) -> Quarantine {
-    let is_cancel = matches!(record.command.parse(), Ok(Body::Cancel(it)) if it.symbol == symbol);
-    let is_second = venue.quarantined.contains_key(&symbol);
-    if is_cancel || at.is_mass_cancel || is_second {
-        Quarantine::Frozen
-    } else {
-        Quarantine::CancelOnly
     }
 }
 

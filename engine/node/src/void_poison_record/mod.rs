@@ -20,4 +20,4 @@ mod rewrite_log;
 pub(crate) mod startup;
 
 pub use decision::{VoidRequest, decide};
-pub use diagnosis::{Closure, Diagnosis, diagnose};
+pub use diagnosis::{Diagnosis, diagnose};

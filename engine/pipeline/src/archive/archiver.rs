@@ -27,7 +27,7 @@ use alloc::format;
 use alloc::vec::Vec;
 use gavel_contract::{Agent, Codec, FileStore, LogReader, Now, Plan, SegmentNo};
 use gavel_journal::LogPoint;
-use gavel_link::{Counter, CounterWriter, Flag, Watermark, flag, ring};
+use gavel_link::{Counter, CounterWriter, Flag, Watermark, counter, flag, ring};
 use gavel_types::{Index, LogRecord, Nanos, Stamp, planted};
 use resume::Search;
 
@@ -81,6 +81,8 @@ struct Links {
     /// The last record at which a majority had this node's digest; None on a single node.
     confirmed: Option<Counter>,
     drain: Flag,
+    /// See [`ArchiveHandles::vouched`].
+    vouched: Counter,
     status: gavel_link::Writer<ArchiveStatus>,
 }
 
@@ -105,6 +107,7 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             );
         let (status_in, status) = ring(STATUS_SLOTS);
         let (drain_in, drain) = flag();
+        let (vouched_in, vouched) = counter();
         let snapshot = node.handles.snapshot.clone();
         let archiver = Self {
             plan,
@@ -132,10 +135,11 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
                 snapshot,
                 confirmed,
                 drain,
+                vouched,
                 status: status_in,
             },
         };
-        (archiver, ArchiveHandles { status, drain: drain_in, hold })
+        (archiver, ArchiveHandles { status, drain: drain_in, vouched: vouched_in, hold })
     }
 
     /// Plants a bug, to test the simulator's checkers.

@@ -13,7 +13,7 @@
 //! several nodes may share a folder. Each file names the hash of the one before. Records follow
 //! each other without a repeat, and only a gap file skips any.
 //! Limits: [`ArchivePlan`] bounds the delay and the log kept. Memory holds one file's records.
-//! Not here: paths and system calls, replay and export (gavel-node).
+//! Not here: paths and system calls, replay, export, and what a rollback has undone (gavel-node).
 
 mod archiver;
 mod format;
@@ -148,6 +148,13 @@ pub enum Trouble {
     Lost(String),
 }
 
+impl core::fmt::Display for Trouble {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        let (Self::Fault(why) | Self::Foreign(why) | Self::Cut(why) | Self::Lost(why)) = self;
+        f.write_str(why)
+    }
+}
+
 impl From<StoreFault> for Trouble {
     fn from(fault: StoreFault) -> Self {
         Self::Fault(fault.facts)
@@ -176,6 +183,9 @@ pub struct ArchiveHandles {
     pub status: gavel_link::Reader<ArchiveStatus>,
     /// Set it once the log has stopped growing: the remaining records are written at once.
     pub drain: FlagWriter,
+    /// The number of a head whose last record the node's state shows to precede a rollback. The
+    /// archiver may then record a gap after it, although its log is of a newer history.
+    pub vouched: CounterWriter,
     pub hold: HoldHandles,
 }
 

@@ -139,6 +139,19 @@ impl Planner<'_> {
         Ok(())
     }
 
+    /// The gateway takes any number of the firm's next Logon, and lets its own jump ahead.
+    pub(super) fn confirm_rollback(mut self) -> Self {
+        for id in self.before.unconfirmed_fix_sessions() {
+            let mut new = self.before.fix[&id].clone();
+            let name = new.terms.definition.name.clone().unwrap_or_default();
+            let numbers = FixNumbers { next_in: Some(1), next_out: None };
+            new.terms.numbers = Some((numbers, self.context.now.0));
+            self.store_fix(id, new);
+            self.say(format!("FIX session {name} opens at its next Logon."));
+        }
+        self
+    }
+
     fn overlay_fix(
         &self,
         old: Option<&FixInForce>,

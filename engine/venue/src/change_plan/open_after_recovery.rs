@@ -32,9 +32,6 @@ impl Planner<'_> {
         } else if std::mem::take(&mut self.after.is_closed) {
             self.say(format!("The venue opens{how}."));
             self.plan.draft.open(None, asked.auction);
-            if awaits_ledger {
-                self.say("The ledger still waits for `gavel ledger reconcile`.".into());
-            }
         } else if asked.auction && awaits_ledger && self.after.rules.has(Feature::RecoveryHalts) {
             self.say("Halted instruments open by auction at `gavel ledger reconcile`.".into());
             self.plan.draft.open(None, true);

@@ -5,7 +5,7 @@ use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::client::{Client, Credentials, Response, SeenTerm, encode};
 use gavel_api::failover_client::{Nodes, SURVEY_EVERY, is_directory};
-use gavel_api::{Problem, URL_FILE};
+use gavel_api::{Problem, SOCKET_FILE, URL_FILE, unix_socket};
 use serde_json::Value;
 use std::path::Path;
 use std::sync::Arc;
@@ -226,6 +226,9 @@ pub(super) fn follow_members(
 pub(super) fn locate(place: Option<String>) -> Result<String> {
     let Some(place) = place else {
         let found = DEFAULT_DIRECTORIES.iter().find_map(|dir| in_use(dir).ok());
+        if found.is_none() {
+            DEFAULT_DIRECTORIES.iter().try_for_each(|dir| refuse_poisoned(Path::new(dir)))?;
+        }
         return Ok(found.unwrap_or_else(|| DEFAULT_ADDRESS.into()));
     };
     if Path::new(&place).is_dir() {
@@ -235,9 +238,17 @@ pub(super) fn locate(place: Option<String>) -> Result<String> {
     Ok(place)
 }
 
+/// Fails for a node that has stopped at a poison record, and so serves no admin API.
+fn refuse_poisoned(data: &Path) -> Result<()> {
+    let advice = gavel_node::poison::advice_for(data);
+    let advice = advice.filter(|_| unix_socket::connect(data, SOCKET_FILE).is_err());
+    advice.map_or(Ok(()), |advice| Err(anyhow!(advice)))
+}
+
 /// Fails for the data directory of a stopped node, whose port may belong to another node by now.
 fn in_use(data_dir: &str) -> Result<String> {
     let path = Path::new(data_dir);
+    refuse_poisoned(path)?;
     let url = gavel_text::read(&path.join(URL_FILE))
         .context("no node with an admin API was found there")?;
     let advice = || format!("name the node by its URL: --admin {}", url.trim());

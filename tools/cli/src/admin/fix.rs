@@ -98,6 +98,8 @@ pub(crate) enum FixVerb {
         #[command(flatten)]
         change: ChangeArgs,
     },
+    /// Confirm a rollback for every session that it has closed, once you have told the firms.
+    ConfirmRollback(ChangeArgs),
     /// Print the hash of a password, for a venue file.
     HashPassword {
         /// A file with the password; by default standard input.
@@ -220,6 +222,7 @@ pub(crate) fn run(verb: &FixVerb) -> Result<Outcome> {
             let body = json!({ "next_in": next_in, "next_out": next_out });
             send(change, &format!("POST {}/numbers", path(name)), body)
         }
+        FixVerb::ConfirmRollback(change) => post(change, "fix/confirm_rollback", json!({})),
         FixVerb::HashPassword { file } => {
             println!("{}", hash(file.as_deref().unwrap_or(Path::new("-")))?);
             Ok(Outcome::Success)

@@ -16,6 +16,7 @@ mod instrument;
 pub(crate) mod ledger;
 mod market;
 pub(crate) mod node_verbs;
+mod open;
 pub(crate) mod postings;
 mod print;
 pub(crate) mod print_register;

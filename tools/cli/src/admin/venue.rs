@@ -5,6 +5,7 @@ use super::client::Node;
 use super::firm::{self, FirmVerb, KeyVerb};
 use super::flags::Flags;
 use super::instrument::{self, CalendarVerb, InstrumentVerb};
+use super::open::{self, OpenArgs};
 use super::scoped::{self, LimitScope, PositionArgs};
 use super::symbol::{self, SymbolVerb};
 use super::trades::{self, TradeVerb};
@@ -93,20 +94,8 @@ pub(crate) enum VenueVerb {
     StopOrders(OrderEntryArgs),
     /// Accept new orders again.
     StartOrders(OrderEntryArgs),
-    /// Open a venue that has started closed, or an instrument that a poison record has halted.
-    Open {
-        /// The name or id of that instrument.
-        #[arg(long, value_name = "SYMBOL")]
-        symbol: Option<String>,
-        /// Begin continuous trading with an auction, which ends by itself.
-        #[arg(long)]
-        auction: bool,
-        /// Open nothing else, but end the blocks that voided records have put on sessions.
-        #[arg(long, conflicts_with_all = ["symbol", "auction"])]
-        sessions: bool,
-        #[command(flatten)]
-        change: ChangeArgs,
-    },
+    /// Open a recovered venue and list what is still to do, or open a frozen instrument.
+    Open(OpenArgs),
     /// Activate, release or list kill switches.
     #[command(subcommand)]
     KillSwitch(KillVerb),
@@ -182,10 +171,7 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
         V::SetPosition(args) => scoped::set_position(args),
         V::StopOrders(args) => post(&args.change, "stop_accepting_orders", json!(args.scope())),
         V::StartOrders(args) => post(&args.change, "start_accepting_orders", json!(args.scope())),
-        V::Open { symbol, auction, sessions, change } => {
-            let body = json!({ "symbol": symbol, "auction": auction, "sessions": sessions });
-            post(change, "venue/open", body)
-        }
+        V::Open(args) => open::run(args),
         V::KillSwitch(KillVerb::On(args)) => post(&args.change, "kill_switch", json!(args.scope())),
         V::KillSwitch(KillVerb::Off(args)) => {
             send(&args.change, "DELETE /admin/kill_switch", json!(args.scope()))

@@ -61,6 +61,8 @@ fn show(args: &VerifyArgs, found: &Verified, compared: Option<u64>) -> Outcome {
     let head = found.head.as_ref().map(head_text);
     let last = found.head.map(|it| it.header.last);
     let is_end_checked = !args.head.is_empty() || args.data.is_some();
+    let undone = StoredArchive::undone_folders(&args.which.dir);
+    let undone = Vec::from_iter(undone.iter().map(|it| it.display().to_string()));
     if args.which.json {
         let gap = |Header { gap, kind, .. }: &Header| {
             let first = gap.first.0;
@@ -72,7 +74,7 @@ fn show(args: &VerifyArgs, found: &Verified, compared: Option<u64>) -> Outcome {
             "first_file": first_file, "after": found.after.0, "last": last.map(|it| it.index.0),
             "head": head, "end_checked": is_end_checked, "snapshots_compared": compared,
             "gaps": found.gaps.iter().map(gap).collect::<Value>(), "gap_count": gap_count,
-            "problems": found.problems, "problem_count": problem_count,
+            "undone": undone, "problems": found.problems, "problem_count": problem_count,
         });
         println!("{all}");
         return Outcome::success_if(is_good);
@@ -87,6 +89,9 @@ fn show(args: &VerifyArgs, found: &Verified, compared: Option<u64>) -> Outcome {
     compared.inspect(|count| println!("replay   agrees with {count} snapshots"));
     for Header { gap, kind, .. } in &found.gaps {
         println!("GAP      records {} to {}: {}", gap.first, gap.last, cause(*kind));
+    }
+    for folder in &undone {
+        println!("undone   {} has records that a rollback has undone", printable(folder));
     }
     found.problems.iter().for_each(|problem| println!("DAMAGE   {}", printable(problem)));
     if !is_end_checked {

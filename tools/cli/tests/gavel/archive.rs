@@ -22,7 +22,7 @@ pub(crate) fn venue(archive: &str) -> Venue {
     venue
 }
 
-fn file(venue: &Venue, number: u64) -> PathBuf {
+pub(crate) fn file(venue: &Venue, number: u64) -> PathBuf {
     venue.path(&format!("archive/000000000/{number:012}.gva"))
 }
 
@@ -42,11 +42,11 @@ pub(crate) fn columns(csv: &str, names: &str) -> Vec<String> {
     picked.collect()
 }
 
-fn archive_of(venue: &Venue, data: &str) -> Value {
+pub(crate) fn archive_of(venue: &Venue, data: &str) -> Value {
     venue.attempt(&format!("status --admin {data}")).1["archive"].clone()
 }
 
-fn wait_for_error(venue: &Venue, data: &str, part: &str) {
+pub(crate) fn wait_for_error(venue: &Venue, data: &str, part: &str) {
     wait(part, || archive_of(venue, data)["error"].as_str().is_some_and(|it| it.contains(part)));
 }
 
@@ -415,6 +415,15 @@ fn a_default_archive_is_found_by_its_data_directory_and_a_restore_names_the_iden
     assert!(!text(&venue, "data restore data next --as-venue").contains("identity.pem"));
     let identity = |data| fs::read(venue.path(data).join("identity.pem")).unwrap();
     assert_eq!(identity("next"), identity("data"));
+    for (data, is_lost) in [("new", true), ("next", false)] {
+        fs::remove_dir_all(venue.path("data")).unwrap();
+        fs::rename(venue.path(data), venue.path("data")).unwrap();
+        node.restart().and_then(|()| node.wait_ready()).unwrap();
+        wait("it is closed", || has_issue(&venue, "data", "venue_closed"));
+        let said = text(&venue, "venue open --admin data");
+        node.stop().unwrap();
+        assert_eq!(said.contains("found no identity.pem"), is_lost, "{said}");
+    }
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 mod admin;
 mod archive;
+mod archive_rollback;
 mod backup;
 mod busts;
 mod cases;

@@ -79,16 +79,18 @@ impl Site {
         let advice = self.advice();
         let began = Instant::now();
         let said = self.run(&advice).unwrap();
-        if said.contains("The venue is closed") {
-            wait("a primary serves", || {
-                self.supervise();
-                self.run("venue sessions").is_ok()
-            });
-            assert!(self.trade("ACME", 1, "buy 1 @ 10\n").contains("rejected"));
-            self.insist("venue open");
-        }
+        self.is_closed();
+        let opened = self.insist("venue open");
         self.comes_back(began);
-        said
+        said + &opened
+    }
+
+    fn is_closed(&mut self) {
+        wait("a primary serves", || {
+            self.supervise();
+            self.run("venue sessions").is_ok()
+        });
+        assert!(self.trade("ACME", 1, "buy 1 @ 10\n").contains("rejected"));
     }
 }
 
@@ -124,8 +126,13 @@ fn the_runbook_voids_a_replace_and_a_fixed_build_replays_alike() {
         site.run(&format!("data void {dir} {earlier}")).unwrap_err().contains("without a failure")
     );
     assert!(site.run(&format!("data backup {dir} copy --allow-stale")).unwrap().contains(record));
+    let named = site.run(&format!("status --admin {dir}")).unwrap_err();
+    assert!(named.contains(&format!("data void {dir} {record}")), "{named}");
     let began = Instant::now();
     site.follow(SECTION, 0, &format!("DIR={dir} RECORD={record}"));
+    site.is_closed();
+    let opened = site.insist("venue open");
+    assert!(opened.contains("ledger reconcile") && opened.contains("--symbol"), "{opened}");
     site.comes_back(began);
     let said = said_by(sender);
     assert!(said.contains("#1 new") && said.contains("refused"), "{said}");
@@ -136,10 +143,14 @@ fn the_runbook_voids_a_replace_and_a_fixed_build_replays_alike() {
     site.cluster.stop().unwrap();
     site.run("data archive verify archive --replay").unwrap();
     site.supervise();
-    site.insist("venue phase BTC-USD continuous");
+    site.insist("ledger reconcile");
     site.follow(SECTION, 1, "");
-    site.trade("BTC-USD", 2, "sell 1 @ 10\n");
-    wait("the order from before the record trades", || site.trades() == 3);
+    site.insist("venue phase BTC-USD continuous");
+    site.trade("BTC-USD", 1, "buy 1 @ 9 gtc\n");
+    site.trade("BTC-USD", 2, "sell 2 @ 9\n");
+    wait("the instrument trades again", || site.trades() == 3);
+    let prices = crate::archive::columns(&site.insist("venue trades"), "price");
+    assert_eq!(prices[2], "9", "the bid from before the record is cancelled");
 }
 
 #[test]
@@ -200,18 +211,17 @@ fn a_new_order_panics() {
 
 #[test]
 fn a_hold_panics() {
-    assert!(survives_in_call("hold panics 2", "buy 1 @ 10\n").contains("BTC-USD is halted"));
+    assert!(survives_in_call("hold panics 2", "buy 1 @ 10\n").contains("BTC-USD is frozen"));
 }
 
 #[test]
 fn a_sweep_panics_after_its_first_report() {
     let said = survives("sweep panics 2", |site| site.trader("BTC-USD", 1, "buy for 20\n"));
     assert!(said.contains("this is a rollback"), "{said}");
-    assert!(!said.contains("The venue is closed"), "{said}");
 }
 
 #[test]
-fn a_void_that_keeps_a_fix_session_from_its_orders_closes_the_venue() {
+fn one_command_opens_the_fix_sessions_that_a_void_has_closed() {
     let mut site = Site::trading();
     fs::write(site.venue.path("password"), "open sesame").unwrap();
     site.insist("venue firm admit a --accounts 7");
@@ -226,20 +236,29 @@ fn a_void_that_keeps_a_fix_session_from_its_orders_closes_the_venue() {
     site.advice();
     sender.kill().and_then(|()| sender.wait()).unwrap();
     let said = site.void();
-    assert!(said.contains("FIX sessions have live orders") && said.contains("is closed"), "{said}");
+    assert!(said.contains("is closed"), "{said}");
+    let is_listed = || site.insist("venue open").contains("gavel fix confirm-rollback");
+    wait("the closed session is listed", is_listed);
+    assert!(site.insist("fix confirm-rollback").contains("FIX session A opens"));
+    assert!(site.insist("fix confirm-rollback").contains("No change"));
+    wait("it is no longer listed", || !is_listed());
+    wait("the firm logs on", || {
+        let answer = Firm::new("A").try_log_on(gateways.0[0].fix, PASSWORD);
+        answer.is_some_and(|it| it.get(35) == "A")
+    });
 }
 
 #[test]
 fn a_cancel_panics() {
     let said = survives_in_call("cancel panics 2", "buy 1 @ 10 open\ncancel 1\n");
-    assert!(said.contains("cannot be cancelled"), "{said}");
+    assert!(said.contains("cancels all its orders"), "{said}");
 }
 
 #[test]
 fn a_kill_switch_panics() {
     let said =
         survives("mass-cancel panics 2", |site| site.spawn("venue kill-switch on --account 2", ""));
-    assert!(said.contains("cannot be cancelled") && said.contains("venue is closed"), "{said}");
+    assert!(said.contains("cancels all its orders") && said.contains("venue is closed"), "{said}");
 }
 
 #[test]
@@ -249,7 +268,7 @@ fn a_transfer_panics_and_its_repeat_is_refused() {
     site.plant("transfer panics 0");
     let sender = site.spawn(WITHDRAWAL, "");
     let said = site.void();
-    assert!(said.contains("No instrument is at fault"), "{said}");
+    assert!(said.contains("Each repeat of the transfer"), "{said}");
     said_by(sender);
     for flags in ["", " --reenter"] {
         let said = site.run(&format!("{WITHDRAWAL}{flags}")).unwrap_err();
@@ -286,7 +305,7 @@ fn the_expiry_of_a_contract_panics() {
         let soon = gavel_text::utc((now + 4) * 1_000_000_000);
         site.spawn(&format!("venue instrument add FUTURE --tick 1 --lot 1 --expires {soon:.0}"), "")
     });
-    assert!(said.contains("FUTURE is halted"), "{said}");
+    assert!(said.contains("FUTURE is frozen"), "{said}");
 }
 
 /// A single node with failpoints, on the data directory `single`.
@@ -342,6 +361,7 @@ fn a_single_node_that_hangs_names_the_record_and_comes_back() {
     sender.kill().and_then(|()| sender.wait()).unwrap();
     assert!(said.contains("Decided"), "{said}");
     single.start();
+    single.run("venue open --admin single");
     assert!(single.has_its_bid());
 }
 

@@ -102,6 +102,30 @@ fn tools_use_the_newer_site_and_stop_the_older_only_under_its_key() {
 }
 
 #[test]
+fn a_closed_copy_without_a_client_stops_no_live_cluster() {
+    let venue = Venue::new();
+    let mut nodes = venue.cluster(GAVEL.as_ref());
+    venue.json(0, "cluster verify nodes --wait 30");
+    kill_all(&mut nodes);
+    venue.json(0, "cluster switch-site nodes/node-3 --name private");
+    let file = venue.path("nodes/node-3.toml");
+    let listen = format!("[cluster]\nlisten = '{}'", gavel_io::free_ports::free_address().unwrap());
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("[cluster]", &listen)).unwrap();
+    restart_all(&mut nodes);
+    wait("both serve", || (serves(&venue, 1) || serves(&venue, 2)) && serves(&venue, 3));
+    run(&venue, "venue show");
+    // The digests are compared over several heartbeats, at any of which a member would stop.
+    venue.attempt("cluster verify nodes/node-1 --wait 2");
+    let is_stopped = || is_superseded(&venue.path("nodes/node-1"));
+    assert!(!is_stopped());
+    run(&venue, "venue open");
+    wait("the opened venue stops the old one", || {
+        run(&venue, "venue show");
+        is_stopped()
+    });
+}
+
+#[test]
 fn tools_and_gateways_pass_a_rehearsal_at_a_members_addresses() {
     let venue = Venue::new();
     let mut nodes = venue.cluster(GAVEL.as_ref());

@@ -35,14 +35,15 @@ pub(super) fn backup_and_restore(lab: &Lab) -> Result<()> {
     lab.on_nodes("systemctl start gavel-backup && ls /var/backups/gavel/daily-*/manifest.json")?;
     let (primary, _) = lab.primary()?;
     lab.on_nodes(ERASE)?;
-    // An archive that ends early cannot be continued, and must not be left failing.
+    // An archive that ends early gets a gap, and must not be left failing.
     lab.hosts.ssh(primary, "ls /var/lib/gavel-archive/0*/*.gva | tail -n +3 | xargs rm")?;
     let restored = state(&lab.play(&restore("good"))?)?;
     ensure!(identities()? == identity, "the restored venue has another TLS identity");
     // Only the archive of the standby that made the backup is sure to reach its snapshot.
     ensure!(super::lifecycle::whole_archives(lab)? > 0, "every archive has a gap");
-    let folders = "ls -d /var/lib/gavel-archive/set-aside-*";
-    lab.on_nodes(&format!("{folders} && {folders} | xargs -n1 gavel data archive verify"))?;
+    let undone = "find /var/lib/gavel-archive -maxdepth 1 -name 'undone-*'";
+    let verified = lab.on_nodes(&format!("{undone} | xargs -rn1 gavel data archive verify"))?;
+    ensure!(verified.iter().any(|it| !it.is_empty()), "no archive has kept the undone records");
     eprintln!("    saved {saved}, restored {restored}");
     ensure!(saved == restored, "the restored state differs");
     // The backup was made while the client had resting orders, which must be back.

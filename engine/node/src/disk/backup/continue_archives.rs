@@ -4,15 +4,15 @@
 //! Invariants: an archive gains only records that follow its last one in the restored log. No file
 //! of it changes, so a restore can be run again.
 
-use super::files::give_to_owner;
 use super::restore_sources::Sources;
 use crate::disk::archive_folder::{Folder, OwnFolder};
+use crate::disk::file_owner::give_to_owner;
 use crate::disk::offline::log_reassembly::{Leg, Source, merge};
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Error, Result, anyhow, ensure};
 use gavel_contract::Clock;
 use gavel_io::clock::SystemClock;
 use gavel_io::zstd_codec::Zstd;
-use gavel_pipeline::archive::{Appender, ArchiveFiles, Author, Reader, Trouble};
+use gavel_pipeline::archive::{Appender, ArchiveFiles, Author, Reader};
 use gavel_types::NodeId;
 use std::path::Path;
 
@@ -27,8 +27,8 @@ pub(super) fn continue_all(sources: &Sources, leg: &Leg, data: &Path, is_dry: bo
             (true, true) => Ok(()),
         };
         Some(format!(
-            "The records {} to {} are restored, but {} will not have them: {:#}. Move it away, and \
-             keep it and the other sources, from which `gavel data orders` exports them.",
+            "The records {} to {} are restored, but {} will not have them: {:#}. Keep the other \
+             sources, from which `gavel data orders` exports them.",
             archive.reach.index.next(),
             leg.last,
             archive.name,
@@ -44,15 +44,15 @@ fn append(sources: &Sources, archive: &Source, leg: &Leg, data: &Path) -> Result
     let author = Author { disk: head.disk, cluster: head.cluster, node, folder: 0 };
     let files = OwnFolder::new(&archive.folder, data, head.disk);
     let reader = Reader { files, codec: Zstd::new()? };
-    let mut appender = Appender::open(&sources.plan, author, reader).map_err(error)?;
+    let mut appender = Appender::open(&sources.plan, author, reader).map_err(Error::msg)?;
     let last = appender.last();
     ensure!(leg.chain.has(last.into()), "a node writes to it");
     let utc = SystemClock::new().now().utc;
     let wanted = last.index.next()..=leg.last;
     let pushed = merge(&sources.all, &leg.chain, &wanted, &mut |records| {
-        appender.push(records, utc).map_err(error)
+        appender.push(records, utc).map_err(Error::msg)
     });
-    let added = pushed.and_then(|()| appender.flush(utc).map_err(error));
+    let added = pushed.and_then(|()| appender.flush(utc).map_err(Error::msg));
     let mut folder = Folder(archive.folder.clone());
     let earlier = folder.path(head.number);
     for number in head.number + 1..=folder.newest()? {
@@ -60,10 +60,4 @@ fn append(sources: &Sources, archive: &Source, leg: &Leg, data: &Path) -> Result
         give_to_owner(&earlier, &folder.path(number))?;
     }
     added
-}
-
-fn error(trouble: Trouble) -> anyhow::Error {
-    let (Trouble::Fault(why) | Trouble::Foreign(why) | Trouble::Cut(why) | Trouble::Lost(why)) =
-        trouble;
-    anyhow!(why)
 }

@@ -1,10 +1,13 @@
 //! Writes, compresses and verifies the files of a backup or a restore.
 
 use super::manifest::{Damaged, FileEntry};
+use crate::disk::file_owner::give_to_owner;
+use crate::disk::set_aside;
 use anyhow::{Context, Result, bail, ensure};
+use std::ffi::OsStr;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, lchown};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// Bytes read at a time.
@@ -26,15 +29,24 @@ pub(super) struct Target {
 
 impl Target {
     pub(super) fn new(path: &Path) -> Result<Self> {
+        Self::beside(path, |name| name == LOST_AND_FOUND, "name a new directory")
+    }
+
+    /// A data directory, which may hold what `gavel data set-aside` leaves there.
+    pub(super) fn for_node(path: &Path) -> Result<Self> {
+        let remedy = "name a new directory, or run `gavel data set-aside` on it";
+        Self::beside(path, |name| set_aside::stays(name) || name == set_aside::OLD, remedy)
+    }
+
+    fn beside(path: &Path, may_hold: fn(&OsStr) -> bool, remedy: &str) -> Result<Self> {
         let is_new = !path.exists();
         let name = path.display();
         let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
         let entries = made.and_then(|()| fs::read_dir(path));
         let entries = entries.with_context(|| format!("cannot use the directory {name}"))?;
-        if let Some(entry) = entries.flatten().find(|entry| entry.file_name() != LOST_AND_FOUND) {
+        if let Some(entry) = entries.flatten().find(|entry| !may_hold(&entry.file_name())) {
             bail!(
-                "{name} is not empty (it holds {:?}), and nothing is overwritten: name a new \
-                 directory, or move its contents away",
+                "{name} is not empty (it holds {:?}), and nothing is overwritten: {remedy}",
                 entry.file_name()
             );
         }
@@ -98,6 +110,9 @@ impl Target {
     pub(super) fn take_all(&mut self, folder: &Path) -> io::Result<()> {
         for entry in fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()? {
             let path = self.path.join(entry.file_name());
+            if set_aside::stays(&entry.file_name()) && path.exists() {
+                continue;
+            }
             self.announce(&entry.file_name().to_string_lossy())?;
             give_to_owner(&self.path, &entry.path())?;
             fs::rename(entry.path(), &path)?;
@@ -135,15 +150,6 @@ impl Drop for Target {
             let _ = fs::remove_dir(&self.path);
         }
     }
-}
-
-/// A file that root makes for a node must belong to the node's user, who owns `model`.
-pub(super) fn give_to_owner(model: &Path, file: &Path) -> io::Result<()> {
-    let owner = model.metadata()?;
-    if file.symlink_metadata()?.uid() != 0 || owner.uid() == 0 {
-        return Ok(());
-    }
-    lchown(file, Some(owner.uid()), Some(owner.gid()))
 }
 
 fn copy(

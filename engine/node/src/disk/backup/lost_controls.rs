@@ -1,6 +1,6 @@
 //! Finds the emergency controls among the records that a restore gives up: kill switches, stops of
-//! order entry, mass cancels, limits, phases, calendars, suspensions, delistings, freezes, and keys
-//! and FIX sessions that are withdrawn.
+//! order entry, mass cancels, limits, phases, calendars, suspensions, delistings, freezes, keys and
+//! FIX sessions that are withdrawn, and instruments that have moved to another cluster.
 //!
 //! Invariants: no record is applied, so a poison record cannot hide one. A control counts even if
 //! the venue has refused it, or a later record has lifted it. What cannot be read counts as one.
@@ -10,7 +10,7 @@ use super::records_to_keep::Selection;
 use crate::disk::offline::log_reassembly::{Source, merge};
 use gavel_api::model::Note;
 use gavel_types::{
-    Body, FixEntry, Index, InstrumentEntry, KeyEntry, KillAction, Listing, LogRecord,
+    Body, FixEntry, Index, InstrumentEntry, KeyEntry, KillAction, Listing, LogRecord, MoveStep,
     OperatorAction, OperatorCommand, ROW_BYTES, SessionControl, SetPhase, Table, TradingPhase,
     VenueCommand, VenueStep,
 };
@@ -123,6 +123,11 @@ impl LostControls {
                 let slot = record.command.session.0;
                 Some(format!("A firm's own kill switch, from the session in slot {slot}."))
             }
+            Ok(Body::Move(it)) if it.step == MoveStep::Release => Some(format!(
+                "Instrument {} has moved to another cluster. Delist it here, or its orders trade \
+                 at both.",
+                it.symbol
+            )),
             Ok(Body::SetRisk(it)) => Some(format!("Limits for {:?} {}.", it.scope, it.target)),
             Ok(Body::SetPhase(it)) if it.phase != TradingPhase::Continuous => {
                 Some(format!("{:?} for instrument {}.", it.phase, it.symbol))
@@ -209,7 +214,19 @@ fn is_control(step: &VenueCommand) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gavel_types::{Command, KillSwitch, Nanos, SeqNo, SessionSlot, Stamp, Term};
+    use gavel_types::{
+        Command, KillSwitch, MoveCommand, Nanos, SeqNo, SessionSlot, Stamp, SymbolId, Term,
+    };
+
+    #[test]
+    fn the_release_of_an_instrument_to_another_cluster_is_named() {
+        let mut lost = LostControls::default();
+        for step in [MoveStep::Freeze, MoveStep::Thaw, MoveStep::Release] {
+            let command = Command::move_symbol(&MoveCommand::new(SymbolId(4), 1, step, 0));
+            lost.read(&LogRecord { stamp: Stamp::default(), command }, &mut Change::unseen());
+        }
+        assert!(lost.count == 1 && lost.first[0].contains("Instrument 4 has moved"), "{lost}");
+    }
 
     #[test]
     fn a_firms_own_kill_switch_is_named_and_its_release_is_not() {

@@ -18,6 +18,7 @@ mod restore_sources;
 mod source_node_staleness_check;
 mod undecided_poison_record;
 
+use super::file_owner::give_to_owner;
 use super::offline::{self, StoredLog};
 use super::stored_config;
 use crate::node_kind;
@@ -104,7 +105,7 @@ fn note_time(data: &Path, manifest: &Manifest) -> io::Result<()> {
     // Ignore the error: the temporary file exists only after a crash.
     let _ = fs::remove_file(&half);
     writeln!(File::create_new(&half)?, "{}", manifest.created)?;
-    files::give_to_owner(data, &half)?;
+    give_to_owner(data, &half)?;
     fs::rename(half, data.join(LAST_BACKUP))
 }
 

@@ -218,8 +218,8 @@ impl Job {
         let snapshot = legs[0].snapshot.last.index;
         if snapshot > Index(0) && all[leg.source].is_archive() {
             warnings.push(format!(
-                "The reports and trades up to record {snapshot} are absent: the archive's first \
-                 usable snapshot is of that record."
+                "The reports and trades up to record {snapshot} are absent: the replay begins with \
+                 the archive's snapshot of that record. Export older ones with --archive."
             ));
         } else if legs.len() == 1 && replay.lacks_history() {
             warnings.push(format!(

@@ -11,7 +11,7 @@ use super::point_in_time_replay::{Rebuilt, advise_until, rebuild};
 use super::restore_sources::{Request, is_packed, is_store};
 use super::source_node_staleness_check::LACKING;
 use crate::disk::offline::{self, StoredLog};
-use crate::disk::vote_file;
+use crate::disk::{set_aside, vote_file};
 use crate::poison::guarded_replay;
 use crate::start::closed_venue_marker;
 use crate::start::config_override_files::REHEARSAL;
@@ -45,6 +45,7 @@ pub enum Restored {
 /// the directory cannot be written.
 pub fn restore(request: &Request, data: &Path) -> Result<Restored> {
     refuse_target_in_source(request, data)?;
+    let _lock = set_aside::lock(data)?;
     let mut target = begin(data)?;
     let restored = match request.whole_backup() {
         Some(backup) => Restored::Unpacked(prove(backup, &mut target)?),
@@ -106,7 +107,7 @@ fn begin(data: &Path) -> Result<Target> {
         ensure!(marker.try_lock().is_ok(), "another restore into {} is running", data.display());
         clear(data).with_context(|| format!("cannot clear {}", data.display()))?;
     }
-    let mut target = Target::new(data)?;
+    let mut target = Target::for_node(data)?;
     target.write(UNFINISHED, b"")?;
     let marker = File::options().append(true).open(data.join(UNFINISHED))?;
     marker.lock()?;

@@ -79,7 +79,8 @@ impl Sources {
         let mut identities = Vec::new();
         let mut configurations = Vec::new();
         for (nth, folder) in request.sources.iter().enumerate() {
-            let (source, manifest) = open_one(folder, &scratch.join(format!("source-{nth}")))?;
+            let (source, manifest) =
+                open_one(folder, &scratch.join(format!("source-{nth}")), request.until, &all)?;
             let kept = request.config.is_none() && source.folder.join(stored_config::NAME).exists();
             let kept = kept.then(|| offline::configuration(&source.folder, None)).transpose()?;
             identities.push(Identity::of(
@@ -118,7 +119,12 @@ impl Sources {
     }
 }
 
-fn open_one(folder: &Path, unpacked: &Path) -> Result<(Source, Option<Manifest>)> {
+fn open_one(
+    folder: &Path,
+    unpacked: &Path,
+    until: Moment,
+    earlier: &[Source],
+) -> Result<(Source, Option<Manifest>)> {
     let name = folder.display();
     let nothing =
         || format!("{name} is no complete backup, no archive, and no data directory with records");
@@ -147,7 +153,7 @@ fn open_one(folder: &Path, unpacked: &Path) -> Result<(Source, Option<Manifest>)
     );
     let mut source = Source::of_log(data)?;
     if source.reach.index == Index(0) && StoredArchive::is_in(folder) {
-        source = Source::of_archive(folder)?;
+        source = Source::of_recent_archive(folder, until, earlier)?;
     }
     ensure!(source.reach.index > Index(0), nothing());
     source.name = name.to_string();

@@ -4,9 +4,11 @@
 //! Limits: the file for an index or a time is found by binary search, reading few headers.
 
 mod prune;
+mod undone;
 mod verify;
 
 pub use prune::Pruned;
+pub(crate) use undone::{Stands, Undone};
 pub use verify::{Expected, Verified};
 
 use super::Replayed;
@@ -83,6 +85,13 @@ impl StoredArchive {
         // The file before the first records tells the term that they follow.
         let before = self.first_after(files, naming.snapshot.index)? - 1;
         Ok(before.min(naming.snapshot_file).max(first))
+    }
+
+    /// The time of the last record before the file in which `moment` lies, or of the newest record.
+    pub(crate) fn time_at(&self, moment: Moment) -> Result<Nanos> {
+        let files = &mut self.reader()?;
+        let later = self.first_beyond(files, |header| moment.covers(&header.last))?;
+        Ok(self.head(files, later - 1)?.header.last.time)
     }
 
     /// True if an operator has removed the archive's beginning.

@@ -20,6 +20,7 @@ use crate::poison::guarded_replay;
 use crate::start::path_expansion::Origin;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 pub use archive::{Expected, Pruned, StoredArchive, Verified, head_text};
+pub(crate) use archive::{Stands, Undone};
 use gavel_book::Book;
 use gavel_config::Settings;
 use gavel_contract::{Discard, LogReader, Machine, OrderMachine, Plan, SegmentInfo};

@@ -1,4 +1,4 @@
-//! The columns of the export of order events (docs/operating/archive.md).
+//! The columns of the export of order events (docs/reference/order-events.md).
 
 use super::csv_writer::{Line, Second};
 use super::{Batch, Detail, Event, Reason, fix_columns};

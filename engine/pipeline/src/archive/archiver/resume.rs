@@ -108,7 +108,9 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
             self.ask_for_snapshot(now.mono);
             return Err(lost);
         };
-        if number > 0 && !is_of_history(&head.header, &self.writer.author, newest.stamp()) {
+        let is_own = self.links.vouched.read() == number
+            || is_of_history(&head.header, &self.writer.author, newest.stamp());
+        if number > 0 && !is_own {
             let what = "another node has written it, and this node's log does not reach its end";
             return Err(Trouble::Foreign(what.into()));
         }

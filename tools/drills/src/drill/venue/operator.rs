@@ -38,6 +38,8 @@ pub(super) struct Operator<'a> {
     busted: Vec<String>,
     /// True once this operator has applied products.toml.
     has_products: bool,
+    /// The record that a rollback returns to.
+    pub(super) mark: u64,
     /// The number of situations begun, and of commands accepted.
     pub(super) begun: u64,
     pub(super) accepted: u64,
@@ -49,7 +51,7 @@ impl<'a> Operator<'a> {
         let both = |orders| Some((orders, cluster.peer_addr(orders)?));
         let addresses = cluster.addrs().into_iter().filter_map(both).collect();
         let (deck, situations) = situations.into_iter().partition(|it| it.0 == UPGRADE);
-        let (node, spare, busted, has_products, begun, accepted) = Default::default();
+        let (node, spare, busted, has_products, mark, begun, accepted) = Default::default();
         Self {
             site,
             random,
@@ -60,6 +62,7 @@ impl<'a> Operator<'a> {
             spare,
             busted,
             has_products,
+            mark,
             begun,
             accepted,
         }
@@ -183,9 +186,8 @@ impl<'a> Operator<'a> {
             | Step::Start
             | Step::Freeze
             | Step::Erase
-            | Step::Wipe
             | Step::KillGateway => self.inflict(step),
-            Step::CopyArchive | Step::Trade | Step::RevertArchive => {
+            Step::Mark | Step::Trade => {
                 unreachable!("only a rollback has the step {step:?}, and takes it by itself")
             }
         }
@@ -228,6 +230,7 @@ impl<'a> Operator<'a> {
                 "account" => site::account_of(firm).to_string(),
                 "firm" => firm.into(),
                 "session" => site::session_of(firm).to_string(),
+                "mark" => self.mark.to_string(),
                 "n" => self.begun.to_string(),
                 "key" => gavel_text::hex(&Key::from_seed(&site::secret(&mut choices)).public()),
                 "node" => (self.node + 1).to_string(),
@@ -312,7 +315,6 @@ impl<'a> Operator<'a> {
                 std::fs::remove_dir_all(cluster.node(addr)?.data())?;
                 cluster.restart(addr)?;
             }
-            Step::Wipe => std::fs::remove_dir_all(cluster.node(addr)?.data())?,
             _ => cluster.kill(addr)?,
         }
         Ok(())

@@ -2,8 +2,7 @@
 //!
 //! Invariants checked: the log notes the rollback; each party is told; a lost cursor is refused;
 //! no order is accepted until a firm sends a new one.
-//! The new history continues an earlier copy of the archive, so the judge can replay it from its
-//! first record.
+//! The new history continues the archive, so the judge can replay it from its first record.
 //! Not here: ids that are given out twice (ids.rs).
 
 use super::clearing::Row;
@@ -11,15 +10,15 @@ use super::custody;
 use super::judge::{quiet_point, read_log};
 use super::operator::Operator;
 use super::parties::Parties;
-use super::site::{NODES, Site};
+use super::site::{NODES, Site, retry};
 use super::situations::Step;
 use super::statement::agreed;
 use super::truth::{CLEARING, Truth};
 use anyhow::{Context, Result, ensure};
 use gavel_api::lock;
+use gavel_node::offline::StoredArchive;
 use gavel_types::Random;
-use std::fs;
-use std::path::Path;
+use serde_json::Value;
 use std::time::{Duration, Instant};
 
 /// The firms trade in spells of this length, until each session has been told something new.
@@ -43,12 +42,13 @@ impl Rollback<'_> {
     ) -> Result<Vec<String>> {
         let choices = operator.begin(steps);
         let site = self.site;
-        let [archive, copy] = ["archive", "archive-copy"].map(|name| site.dir.join(name));
+        let archive = site.dir.join("archive");
+        let undone = StoredArchive::undone_folders(&archive).len();
         for step in steps {
             match step {
-                Step::CopyArchive => {
+                Step::Mark => {
                     read_log(site, self.truth)?;
-                    copy_archive(&archive, &copy)?;
+                    operator.mark = self.truth.read(&archive)?.0;
                 }
                 Step::Trade => {
                     let found = self.trade()?;
@@ -56,16 +56,17 @@ impl Rollback<'_> {
                         return Ok(found);
                     }
                 }
-                Step::RevertArchive => {
-                    fs::rename(&archive, site.dir.join(format!("archive-{}", operator.begun)))?;
-                    fs::rename(&copy, &archive)?;
-                    let heads =
-                        (1..=NODES).map(|id| site.dir.join(format!("node-{id}/archive.head")));
-                    heads.filter(|head| head.exists()).try_for_each(fs::remove_file)?;
-                }
                 _ => operator.take(*step, choices.clone())?,
             }
         }
+        // A node names the archive's head only once that continues its own log.
+        retry(|| {
+            let status: Value = serde_json::from_slice(&site.output("status --json")?.stdout)?;
+            ensure!(status["archive"]["head"].is_string(), "the archive is not continued");
+            Ok(())
+        })?;
+        let found = StoredArchive::undone_folders(&archive);
+        ensure!(found.len() == undone + 1, "the archive has not kept the undone records");
         self.follow(choices)
     }
 
@@ -128,20 +129,4 @@ impl Rollback<'_> {
         }
         Ok(found)
     }
-}
-
-/// Copies the finished files of an archive into a new folder.
-fn copy_archive(from: &Path, to: &Path) -> Result<()> {
-    fs::create_dir(to)?;
-    for entry in fs::read_dir(from)? {
-        let name = entry?.file_name();
-        let source = from.join(&name);
-        let target = to.join(&name);
-        if source.is_dir() {
-            copy_archive(&source, &target)?;
-        } else if source.extension().is_some_and(|it| it == "gva") {
-            fs::copy(source, target)?;
-        }
-    }
-    Ok(())
 }

@@ -173,7 +173,7 @@ impl Site {
         if let Some(Neighbour { endpoint, .. }) = &self.neighbour {
             self.insist("venue apply venue.toml --admin ./neighbour/node-1")?;
             self.insist("venue apply assets.toml --admin ./neighbour/node-1")?;
-            self.insist("venue apply products.toml --admin ./neighbour/node-1")?;
+            self.insist("venue apply products.toml --loosen --admin ./neighbour/node-1")?;
             // A counted position moves only to a cluster that counts for its account too.
             for account in FIRMS.map(|(firm, _)| account_of(firm)) {
                 let words = format!("venue set-position DAY 0 --account {account}");

@@ -14,13 +14,13 @@
 //! | `{+N}` | the time of day in N seconds |
 //! | `{today}`, `{soon}` | the date, and an instant that has passed after [`Linger`] |
 //! | `{node}`, `{peers}`, `{orders}` | the id and the addresses of the chosen node |
+//! | `{mark}` | the record that [`Mark`] has noted |
 //! | `{spare}` | the flags with the addresses of node 4 |
 
 use Step::{
-    AwaitRules, Bust, BustFunded, Change, CopyArchive, EndSpare, Erase, Freeze, Kill, KillAll,
-    KillGateway, Linger, Next, OfferRules, Pay, Recover, Rehearse, RestartProgram, Reverse,
-    RevertArchive, Rot, Run, ScheduleReset, Shows, Start, StartSpare, Stop, Trade, Try, Wipe,
-    WithdrawFrozen,
+    AwaitRules, Bust, BustFunded, Change, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway,
+    Linger, Mark, Next, OfferRules, Pay, Recover, Rehearse, RestartProgram, Reverse, Rot, Run,
+    ScheduleReset, Shows, Start, StartSpare, Stop, Trade, Try, WithdrawFrozen,
 };
 use gavel_types::TransferKind::{self, Complete, Deposit, Move, Release, Reserve, Withdraw};
 
@@ -75,20 +75,16 @@ pub(super) enum Step {
     Recover,
     /// Chooses the next node.
     Next,
-    /// Removes the data directory of the chosen node, which is down.
-    Wipe,
     /// Lets each node offer the newest matching rules from its next start, as a new build does.
     OfferRules,
     /// Starts node 4, which is no member yet.
     StartSpare,
     /// Stops node 4, and removes its data directory.
     EndSpare,
-    /// In a rollback: copies the archive, once it has all that is committed.
-    CopyArchive,
+    /// In a rollback: notes the last committed record, once the archive has it.
+    Mark,
     /// In a rollback: the firms make the trades that will be lost, and the judge compares.
     Trade,
-    /// In a rollback: moves the archive away, and puts its copy in its place.
-    RevertArchive,
 }
 
 /// The situation for which the venue begins under older matching rules. It runs first and once,
@@ -101,7 +97,7 @@ pub(super) const MOVE: &str = "move";
 /// Gives every instrument its usual product. It also precedes the first situation that finds the
 /// newest rules in force.
 pub(super) const PRODUCTS: Step =
-    Change("venue apply products.toml --cancel-orders --with-balances");
+    Change("venue apply products.toml --cancel-orders --with-balances --loosen");
 
 #[rustfmt::skip]
 pub(super) const CHANGES: &[Situation] = &[
@@ -418,45 +414,43 @@ pub(super) const FAULTS: &[Situation] = &[
 #[rustfmt::skip]
 pub(super) const ROLLBACKS: &[Situation] = &[
     ("restore", &[
-        // The backup's log begins at this snapshot, which the archive's copy must reach.
         Run("node take-snapshot --admin ./node-{node}"),
-        CopyArchive, Recover,
         Run("data backup node-{node} backup-{n}"),
         Trade,
-        KillAll, Wipe, Next, Wipe, Next, Wipe, Next,
+        KillAll, SET_ASIDE, Next, SET_ASIDE, Next, SET_ASIDE, Next,
         Run("data restore backup-{n} node-{node} --as-venue --open"),
-        RevertArchive, Recover,
+        Recover,
     ]),
     ("restore-archive", &[
-        CopyArchive, Recover,
+        Mark,
         Trade,
-        KillAll, Wipe, Next, Wipe, Next, Wipe, Next,
-        RevertArchive,
-        Run("data restore archive node-{node} --as-venue"),
+        KillAll, SET_ASIDE, Next, SET_ASIDE, Next, SET_ASIDE, Next,
+        Run("data restore archive node-{node} --until {mark} --as-venue"),
         Recover,
     ]),
     ("alone", &[
-        CopyArchive, Recover, Stop,
+        Stop,
         Trade,
-        Next, Kill, Wipe, Next, Kill, Wipe, Next,
+        Next, Kill, SET_ASIDE, Next, Kill, SET_ASIDE, Next,
         Run("cluster alone node-{node} --name private --open"),
-        RevertArchive, Recover,
+        Recover,
     ]),
     ("switch-site", &[
-        CopyArchive, Recover,
         Run("cluster demote . {node}"),
         // This read waits until the node has the record that makes it a learner.
         Run("venue show --admin ./node-{node}"),
         Stop,
         Trade,
-        Next, Kill, Wipe, Next, Kill, Wipe, Next,
+        Next, Kill, SET_ASIDE, Next, Kill, SET_ASIDE, Next,
         Run("cluster switch-site node-{node} --name private"),
-        RevertArchive, Start,
+        Start,
         Next, Start, Run("cluster add . {node} --address {peers} --orders {orders}"),
         Next, Start, Run("cluster add . {node} --address {peers} --orders {orders}"),
         Recover,
     ]),
 ];
+
+const SET_ASIDE: Step = Run("data set-aside node-{node}");
 
 pub(super) fn all() -> impl Iterator<Item = &'static Situation> {
     CHANGES.iter().chain(FAULTS).chain(ROLLBACKS)
@@ -472,6 +466,7 @@ mod tests {
         ("venue key change", "its right to plain text counts only beyond loopback"),
         ("data archive prune", "the judge compares the whole archive's trades"),
         ("data void", "it needs a bug in the build; the tests of poison records plant some"),
+        ("fix confirm-rollback", "the FIX firms confirm each rollback themselves"),
         ("venue open", "it follows every rollback"),
         ("ledger batch", "it follows every rollback"),
         ("ledger reconcile", "it follows every rollback"),

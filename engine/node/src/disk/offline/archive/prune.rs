@@ -17,7 +17,7 @@ use std::path::Path;
 
 /// The name of the file that marks an archive as pruned. The file holds the number of the first
 /// archive file that is kept, as a line of text.
-const MARK: &str = "pruned";
+pub(super) const MARK: &str = "pruned";
 /// The name of the empty file that a process locks while it prunes. The file is never removed.
 const LOCK: &str = "prune.lock";
 

@@ -116,7 +116,12 @@ impl StoredArchive {
         let newest = *self.files.end();
         for Expected(number, hash) in expected {
             let stated = files.head(*number).ok().map(|head| head_text(&head));
-            if *number > newest {
+            if let Some(aside) = Self::undone_folder_with(&self.folder.0, *number, hash) {
+                let aside = aside.display();
+                found.add(format!(
+                    "a rollback has moved the given head to {aside}: verify that folder with it"
+                ));
+            } else if *number > newest {
                 found.add(format!("the end is cut: files {} to {number} are missing", newest + 1));
             } else if *number < found.first_file {
                 found.add(format!("the given head, file {number}, was pruned: give a newer one"));

@@ -5,6 +5,7 @@
 use super::{Extent, Location, Snapshot, intact_block_scan};
 use crate::disk::archive_folder::{Folder, MEMO};
 use crate::disk::offline::archive::StoredArchive;
+use crate::disk::offline::replay::Moment;
 use crate::disk::vote_file;
 use crate::poison::guarded_replay;
 use anyhow::{Context, Result, anyhow, bail, ensure};
@@ -26,6 +27,10 @@ use std::fmt::Display;
 use std::ops::{ControlFlow, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
+
+/// Reports and trades are made again from an archive for this long before its end. Sessions and FIX
+/// gateways need those of their last connection, which may lie before a long weekend.
+pub(crate) const LOOK_BACK_NS: u64 = 7 * 86_400_000_000_000;
 
 /// The records and states that a folder holds.
 #[derive(Debug, Default)]
@@ -116,6 +121,21 @@ impl Source {
     /// Reads the header of each file of an archive.
     pub(crate) fn of_archive(folder: &Path) -> Result<Self> {
         Self::of_files(folder, StoredArchive::open(folder)?.numbers())
+    }
+
+    /// The part of an archive from which the state at `until`, and the reports and trades of the
+    /// [`LOOK_BACK_NS`] before it, can be made. The part also continues each of `others`.
+    pub(crate) fn of_recent_archive(folder: &Path, until: Moment, others: &[Self]) -> Result<Self> {
+        let archive = StoredArchive::open(folder)?;
+        let recent = archive.time_at(until).and_then(|end| {
+            archive.first_file_from(|snapshot| {
+                snapshot.time.0 + LOOK_BACK_NS <= end.0
+                    && others.iter().all(|it| snapshot.index <= it.reach.index)
+            })
+        });
+        // If a damaged header hides that file, all are read.
+        let all = archive.numbers();
+        Self::of_files(folder, recent.unwrap_or(*all.start())..=*all.end())
     }
 
     /// The part of an archive that the node of the data directory `data` has found to be of its own

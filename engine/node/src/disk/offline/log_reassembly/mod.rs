@@ -18,7 +18,7 @@ mod merge_log_copies;
 mod record_ancestry;
 mod replay_from_snapshots;
 
-pub(crate) use log_copy::{Source, despite_damage, plan_for};
+pub(crate) use log_copy::{LOOK_BACK_NS, Source, despite_damage, plan_for};
 pub(crate) use merge_log_copies::merge;
 pub(crate) use record_ancestry::Chain;
 pub(crate) use replay_from_snapshots::{Leg, Replay};

@@ -1,0 +1,105 @@
+//! Lets a recovered venue continue the archive of its older history.
+//!
+//! The archiver refuses a folder that does not fit its log. A thread then asks the committed state
+//! which archived records stand, sets the others aside, and vouches for what is left.
+//!
+//! Invariants: an archive is changed only if it is known to be this venue's, and its last record is
+//! of an older history. The thread is never joined, because the folder may hang.
+
+use crate::disk::offline::{Stands, StoredArchive, Undone};
+use crate::disk::set_aside;
+use crate::events::event;
+use crate::venue::ReferenceDataHandle;
+use anyhow::{Result, anyhow};
+use gavel_book::Book;
+use gavel_contract::Plan;
+use gavel_link::CounterWriter;
+use gavel_pipeline::Given;
+use gavel_pipeline::archive::{Author, Header};
+use gavel_session::Sessioned;
+use gavel_types::Stamp;
+use std::path::PathBuf;
+
+/// What is needed to fit an archive to the node's history.
+pub(super) struct AfterRollback {
+    pub(super) folder: PathBuf,
+    pub(super) data: PathBuf,
+    pub(super) plan: Plan,
+    pub(super) author: Author,
+    pub(super) vouched: CounterWriter,
+}
+
+impl AfterRollback {
+    /// Makes one attempt. False if the archive's trouble has another cause than a rollback.
+    pub(super) fn fit(&mut self, state: &ReferenceDataHandle) -> Result<bool> {
+        let is_fitted = StoredArchive::is_in(&self.folder) && self.fit_files(state)?;
+        Ok(StoredArchive::forget_undone_head(&self.folder, &self.data)? || is_fitted)
+    }
+
+    fn fit_files(&mut self, state: &ReferenceDataHandle) -> Result<bool> {
+        let newest = StoredArchive::open(&self.folder)?.newest_head()?.header;
+        if !self.is_of_older_history(&newest, state)? {
+            return Ok(false);
+        }
+        let _lock = StoredArchive::lock_for_pruning(&self.folder)?;
+        let archive = StoredArchive::open(&self.folder)?;
+        if archive.newest_head()?.header != newest {
+            // Another member has done it.
+            return Ok(true);
+        }
+        let stands: &Stands<'_> = &|record| ask(state, move |it| it.holds_record(record));
+        let undone = archive.undone(stands)?;
+        let last_kept = undone.as_ref().map_or(Some(newest.last), |it: &Undone| it.last_kept);
+        let was_written_here = archive.is_noted_in(&self.data.join(set_aside::OLD));
+        if !was_written_here && !self.is_own(&newest, last_kept, state)? {
+            return Ok(false);
+        }
+        if let Some(undone) = undone {
+            let aside = archive.set_aside(&undone, (&self.plan, self.author), &self.data)?;
+            event!(
+                ArchiveRolledBack,
+                "the archive's records that a rollback has undone, up to {}, are now in {}",
+                newest.last.index,
+                aside.display()
+            );
+        } else if self.vouched.at() >= newest.number {
+            return Ok(false);
+        }
+        if last_kept.is_some() {
+            let number = StoredArchive::open(&self.folder)?.newest_head()?.header.number;
+            self.vouched.raise(number.max(self.vouched.at()));
+        }
+        Ok(true)
+    }
+
+    fn is_of_older_history(&self, newest: &Header, state: &ReferenceDataHandle) -> Result<bool> {
+        let archived = newest.last.term;
+        let is_older = ask(state, move |it| {
+            let own = it.term_runs().last().map(|run| run.term).unwrap_or_default();
+            own > archived && own.is_of_other_history(archived) && !it.rollbacks().is_empty()
+        })?;
+        Ok(is_older && newest.venue == Given::of(&self.plan).instruments())
+    }
+
+    /// Another venue may have the same instruments, terms and indexes. It has not the same data
+    /// directory or cluster's name, and no record at the nanosecond after which this one was cut.
+    fn is_own(
+        &self,
+        newest: &Header,
+        last_kept: Option<Stamp>,
+        state: &ReferenceDataHandle,
+    ) -> Result<bool> {
+        let Author { disk, cluster, .. } = self.author;
+        let time = last_kept.map(|it| it.time);
+        Ok(newest.disk == disk
+            || (cluster != 0 && newest.cluster == cluster)
+            || ask(state, move |it| it.void_periods().any(|lost| Some(lost.from) == time))?)
+    }
+}
+
+fn ask(
+    state: &ReferenceDataHandle,
+    question: impl FnOnce(&Sessioned<Book>) -> bool + Send + 'static,
+) -> Result<bool> {
+    state.ask(question).map_err(|problem| anyhow!(problem.detail))
+}

@@ -1,0 +1,67 @@
+//! `gavel venue open`: opens a recovered venue, and lists what still keeps firms from trading.
+
+use super::args::ChangeArgs;
+use super::call;
+use super::print::{self, Lines};
+use crate::outcome::Outcome;
+use anyhow::Result;
+use gavel_api::model::HealthIssue;
+use gavel_text::printable;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+/// The health issues that a recovery can leave and that keep some firm from trading, in the order
+/// in which to end them.
+const BLOCKS: [&str; 10] = [
+    "rehearsal",
+    "rule_unmet",
+    "identity_missing",
+    "identity_differs",
+    "identity_lost",
+    "fix_sessions_closed",
+    "ledger_unreconciled",
+    "orders_stopped",
+    "sessions_blocked",
+    "symbols_quarantined",
+];
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct OpenArgs {
+    /// The name or id of an instrument that a void has frozen.
+    #[arg(long, value_name = "SYMBOL")]
+    symbol: Option<String>,
+    /// Begin continuous trading with an auction, which ends by itself.
+    #[arg(long)]
+    auction: bool,
+    /// Open nothing else, but end the blocks that voided records have put on sessions.
+    #[arg(long, conflicts_with_all = ["symbol", "auction"])]
+    sessions: bool,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
+
+pub(super) fn run(OpenArgs { symbol, auction, sessions, change }: &OpenArgs) -> Result<Outcome> {
+    let body = json!({ "symbol": symbol, "auction": auction, "sessions": sessions });
+    call(&change.connection, |node| {
+        // Read first: the opening ends `identity_lost`, but not its cause.
+        let is_whole_venue = symbol.is_none() && !sessions;
+        let status = if is_whole_venue { node.read("status")? } else { Value::Null };
+        let issues = status["findings"].as_array().map_or(&[][..], Vec::as_slice);
+        let blocks = BLOCKS.iter().flat_map(|code| issues.iter().filter(|it| it["code"] == *code));
+        let mut answer = node.change("POST /admin/venue/open", &body, change, None)?;
+        answer["blocks"] = blocks.cloned().collect();
+        Ok((answer, opened))
+    })
+}
+
+fn opened(answer: &Value) -> Lines {
+    let mut lines = print::applied(answer)?;
+    let blocks = Vec::<HealthIssue>::deserialize(&answer["blocks"])?;
+    if !blocks.is_empty() {
+        lines.push("Still to do:".into());
+    }
+    for HealthIssue { summary, action, .. } in &blocks {
+        lines.extend([format!("  {}", printable(summary)), format!("    {}", printable(action))]);
+    }
+    Ok(lines)
+}
