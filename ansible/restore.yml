@@ -58,14 +58,3 @@
 
 - name: Wait for the cluster
   ansible.builtin.import_playbook: plays/join.yml
-
-- name: Check the archives
-  hosts: gavel
-  become: true
-  any_errors_fatal: true
-  tasks:
-    - name: Wait for the archive
-      ansible.builtin.import_role:
-        name: gavel_node
-        tasks_from: await_archive
-      when: gavel_self.role != 'witness' and not ansible_check_mode

@@ -11,9 +11,7 @@ use gavel_config::Settings;
 use gavel_io::atomic_file::{Care, replace};
 use gavel_tls::Identity;
 use gavel_types::{NodeId, VenueFingerprint};
-use std::fs;
-use std::io::{self, ErrorKind};
-use std::os::unix::fs::{MetadataExt, chown};
+use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -23,20 +21,7 @@ pub const FILE: &str = "identity.pem";
 
 /// The file by which a restore says that it has found no identity. It later holds the fingerprint
 /// of the one that the node has made or fetched instead.
-const LOST: &str = "identity-lost";
-
-/// Gives a restored data directory the file of the first of `sources` that has it, or else lets it
-/// keep its own. False if none has one.
-///
-/// # Errors
-/// If it cannot be read or written.
-pub fn carry_over(sources: &[&Path], data: &Path) -> io::Result<bool> {
-    let found = sources.iter().chain([&data]).map(|it| it.join(FILE)).find(|it| it.is_file());
-    let pem = found.as_ref().map(fs::read).transpose()?;
-    let path = data.join(if found.is_some() { FILE } else { LOST });
-    replace(&path, &pem.unwrap_or_default(), Care::DurablePrivate)?;
-    chown(path, Some(data.metadata()?.uid()), None).map(|()| found.is_some())
-}
+pub(crate) const LOST: &str = "identity-lost";
 
 #[derive(Debug, Default)]
 pub(crate) struct VenueIdentity {

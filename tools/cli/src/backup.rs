@@ -10,7 +10,7 @@ use crate::progress;
 use anyhow::{Context, Result};
 use gavel_node::backup::{self, Counts, LostControls, Manifest, Rebuilt, Request, Restored};
 use gavel_node::offline::Moment;
-use gavel_node::venue_identity::{self, FILE as IDENTITY};
+use gavel_node::venue_identity::FILE as IDENTITY;
 use gavel_text::printable;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -104,10 +104,11 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
 fn carry_identity(args: &RestoreArgs, data: &Path) -> Result<()> {
     let sources = Vec::from_iter(args.log.iter().chain([&args.source]).map(PathBuf::as_path));
     let advice = format!(
-        "Copy the venue's {IDENTITY} into {}, or firms will meet a new TLS fingerprint.",
+        "Copy the venue's {IDENTITY} into {}, and over any other member's, or firms will meet a \
+         new TLS fingerprint.",
         data.display()
     );
-    if !venue_identity::carry_over(&sources, data).with_context(|| advice.clone())? && !args.json {
+    if !backup::carry_identity(&sources, data).with_context(|| advice.clone())? && !args.json {
         println!("{advice}");
     }
     Ok(())

@@ -63,14 +63,6 @@ gavel_node_peers:
   cluster:
     peers: "{{ gavel_members | gavel_peers(inventory_hostname) }}"
 
-gavel_node_restored_index: "{{ (hostvars[gavel_voters[0].host].gavel_backup_restored.stdout | from_json).index }}"
-# The archive in the status of await_archive.yml; null if the node keeps none.
-gavel_node_archive_state: "{{ (gavel_node_status.stdout | default('{}', true) | from_json).archive | default({}) }}"
-gavel_node_continues_archive: >-
-  {{ gavel_node_archive_state is none
-     or gavel_node_archive_state.index | default(0) > gavel_node_restored_index | int
-     and not gavel_node_archive_state.error }}
-
 gavel_node_reload: "{{ ['gavel', 'config', 'reload'] + gavel_node_admin_flags }}"
 gavel_node_admin_flags:
   - --admin=https://{{ gavel_self.admin }}

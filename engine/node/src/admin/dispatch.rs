@@ -75,7 +75,7 @@ impl Node for Service {
         let replicator =
             self.reference_handle.replicator.as_ref().filter(|_| !self.is_rehearsal)?;
         let generation = replicator.history.replacing_generation()?;
-        self.has_been_in_use().then_some(peers()?.prove_history(generation))
+        self.reference_handle.has_been_in_use().then_some(peers()?.prove_history(generation))
     }
 
     fn take_history_proof(&self, proof: &str) {

@@ -11,7 +11,6 @@ use crate::observe::{Examiner, host_metrics};
 use crate::start::Start;
 use crate::start::config_override_files::REHEARSAL;
 use crate::venue::ReferenceDataHandle;
-use crate::venue::shadow_queries::STOP_WAIT;
 use gavel_admin::health_rules;
 use gavel_api::model::{Host, Status};
 use gavel_api::{lock, unix_seconds};
@@ -20,9 +19,9 @@ use gavel_io::socket_owner::SocketOwners;
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
 use gavel_pipeline::trades::SymbolNames;
-use gavel_types::{SessionUuid, Term};
+use gavel_types::SessionUuid;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -37,8 +36,6 @@ pub(crate) struct Service {
     pub(super) start: Start,
     /// The node runs on a restored copy that is not the venue.
     pub(super) is_rehearsal: bool,
-    /// Set once [`Self::has_been_in_use`] has been true.
-    is_in_use: AtomicBool,
     pub(super) examiner: Arc<Examiner>,
     pub(crate) reference_handle: Arc<ReferenceDataHandle>,
     pub(super) cluster: Arc<Cluster>,
@@ -71,22 +68,6 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    /// True once the node's present history has been open, or has had a client. Until then, a
-    /// recovered copy may be a mistake, and must stop no live venue.
-    pub(super) fn has_been_in_use(&self) -> bool {
-        if !self.is_in_use.load(Relaxed) {
-            let term = Term(self.examiner.monitor().replication(&self.start).term);
-            let found = self.reference_handle.ask_within(STOP_WAIT, move |machine, _| {
-                let last = machine.term_runs().last();
-                let has_begun = last.is_some_and(|it| !it.term.is_of_other_history(term));
-                let has_client = machine.sessions().iter().any(|it| it.conn.is_some());
-                has_begun && (has_client || !machine.machine().is_closed())
-            });
-            self.is_in_use.fetch_or(found.unwrap_or(false), Relaxed);
-        }
-        self.is_in_use.load(Relaxed)
-    }
-
     pub(super) fn new(
         cluster: &Arc<Cluster>,
         reference_handle: Arc<ReferenceDataHandle>,
@@ -98,7 +79,6 @@ impl Service {
         Self {
             start: start.clone(),
             is_rehearsal: start.settings.data_dir.join(REHEARSAL).exists(),
-            is_in_use: AtomicBool::new(false),
             examiner,
             reference_handle,
             cluster: Arc::clone(cluster),

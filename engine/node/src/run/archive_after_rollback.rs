@@ -3,10 +3,10 @@
 //! The archiver refuses a folder that does not fit its log. A thread then asks the committed state
 //! which archived records stand, sets the others aside, and vouches for what is left.
 //!
-//! Invariants: an archive is changed only if it is known to be this venue's, and its last record is
-//! of an older history. The thread is never joined, because the folder may hang.
+//! Invariants: an archive is changed only if it is known to be this venue's, its last record is of
+//! an older history, and the recovered venue is in use. The thread is never joined, because the folder may hang.
 
-use crate::disk::offline::{Stands, StoredArchive, Undone};
+use crate::disk::offline::{Moment, Span, Stands, StoredArchive, Undone};
 use crate::disk::set_aside;
 use crate::events::event;
 use crate::venue::ReferenceDataHandle;
@@ -17,7 +17,7 @@ use gavel_link::CounterWriter;
 use gavel_pipeline::Given;
 use gavel_pipeline::archive::{Author, Header};
 use gavel_session::Sessioned;
-use gavel_types::Stamp;
+use gavel_types::{Index, Stamp};
 use std::path::PathBuf;
 
 /// What is needed to fit an archive to the node's history.
@@ -32,14 +32,18 @@ pub(super) struct AfterRollback {
 impl AfterRollback {
     /// Makes one attempt. False if the archive's trouble has another cause than a rollback.
     pub(super) fn fit(&mut self, state: &ReferenceDataHandle) -> Result<bool> {
-        let is_fitted = StoredArchive::is_in(&self.folder) && self.fit_files(state)?;
-        Ok(StoredArchive::forget_undone_head(&self.folder, &self.data)? || is_fitted)
+        let stands: &Stands<'_> = &|record| ask(state, move |it| it.holds_record(record));
+        let is_fitted = StoredArchive::is_in(&self.folder) && self.fit_files(state, stands)?;
+        Ok(StoredArchive::forget_undone_head(&self.folder, &self.data, stands)? || is_fitted)
     }
 
-    fn fit_files(&mut self, state: &ReferenceDataHandle) -> Result<bool> {
+    fn fit_files(&mut self, state: &ReferenceDataHandle, stands: &Stands<'_>) -> Result<bool> {
         let newest = StoredArchive::open(&self.folder)?.newest_head()?.header;
         if !self.is_of_older_history(&newest, state)? {
             return Ok(false);
+        }
+        if !state.has_been_in_use() {
+            return Ok(true);
         }
         let _lock = StoredArchive::lock_for_pruning(&self.folder)?;
         let archive = StoredArchive::open(&self.folder)?;
@@ -47,11 +51,9 @@ impl AfterRollback {
             // Another member has done it.
             return Ok(true);
         }
-        let stands: &Stands<'_> = &|record| ask(state, move |it| it.holds_record(record));
         let undone = archive.undone(stands)?;
         let last_kept = undone.as_ref().map_or(Some(newest.last), |it: &Undone| it.last_kept);
-        let was_written_here = archive.is_noted_in(&self.data.join(set_aside::OLD));
-        if !was_written_here && !self.is_own(&newest, last_kept, state)? {
+        if !self.is_own(&archive, &newest, last_kept, state)? {
             return Ok(false);
         }
         if let Some(undone) = undone {
@@ -81,25 +83,45 @@ impl AfterRollback {
         Ok(is_older && newest.venue == Given::of(&self.plan).instruments())
     }
 
-    /// Another venue may have the same instruments, terms and indexes. It has not the same data
-    /// directory or cluster's name, and no record at the nanosecond after which this one was cut.
+    /// Another venue may have the same instruments, terms and indexes, but not the same times. The
+    /// audit trail knows those of some records. Failing that, the archive's writer decides.
     fn is_own(
         &self,
+        archive: &StoredArchive,
         newest: &Header,
         last_kept: Option<Stamp>,
         state: &ReferenceDataHandle,
     ) -> Result<bool> {
+        let last = last_kept.unwrap_or_default();
+        let audited = ask(state, move |it| {
+            let stamps = it.reference_data().audit(0).map(|entry| entry.stamp);
+            stamps.take_while(|stamp| stamp.index <= last.index).last()
+        })?;
+        if let Some(own) = audited
+            && let Some(archived) = stamp_at(archive, own.index)
+        {
+            return Ok(archived == own);
+        }
         let Author { disk, cluster, .. } = self.author;
-        let time = last_kept.map(|it| it.time);
         Ok(newest.disk == disk
             || (cluster != 0 && newest.cluster == cluster)
-            || ask(state, move |it| it.void_periods().any(|lost| Some(lost.from) == time))?)
+            || archive.is_noted_in(&self.data.join(set_aside::OLD)))
     }
 }
 
-fn ask(
+/// `None` if the archive lacks the record, or cannot read it.
+fn stamp_at(archive: &StoredArchive, index: Index) -> Option<Stamp> {
+    let after = Moment::Index(Index(index.0.checked_sub(1)?));
+    let mut found = None;
+    let read = archive.read(Span { after, until: Moment::Index(index) }, |record| {
+        found = found.or(record.ok().map(|it| it.stamp));
+    });
+    read.ok().and(found)
+}
+
+fn ask<T: Send + 'static>(
     state: &ReferenceDataHandle,
-    question: impl FnOnce(&Sessioned<Book>) -> bool + Send + 'static,
-) -> Result<bool> {
+    question: impl FnOnce(&Sessioned<Book>) -> T + Send + 'static,
+) -> Result<T> {
     state.ask(question).map_err(|problem| anyhow!(problem.detail))
 }

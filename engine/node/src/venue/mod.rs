@@ -19,6 +19,7 @@ mod feed_sessions;
 mod fetch_history_from_peers;
 mod fix_sessions_closed_by_rollback;
 mod history_from_archive;
+mod history_in_use;
 mod idempotency;
 mod ledger_transfers;
 mod linearizable_reads;

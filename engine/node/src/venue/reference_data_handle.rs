@@ -64,6 +64,8 @@ pub(crate) struct ReferenceDataHandle {
     pub(super) admin_urls: Mutex<BTreeMap<u8, String>>,
     /// The logged changes that had an Idempotency-Key, and the term in which they were read.
     pub(super) keyed: Mutex<(Option<u64>, super::audit_trail::Keyed)>,
+    /// Set once [`Self::has_been_in_use`] has been true.
+    pub(super) is_in_use: std::sync::atomic::AtomicBool,
 }
 
 impl ReferenceDataHandle {
@@ -97,6 +99,7 @@ impl ReferenceDataHandle {
             commit: handles.commit.clone(),
             files: Mutex::new(found.files),
             keeper,
+            is_in_use: false.into(),
             admin_urls: Mutex::new(found.admin_urls),
             keyed: Mutex::default(),
         }

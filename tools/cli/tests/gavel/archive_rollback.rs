@@ -23,8 +23,9 @@ fn last_record(venue: &Venue) -> u64 {
 /// Restores the stopped node, and has it trade at a price and archive that.
 fn recover(venue: &Venue, node: &mut PrivateNode, sources: &str, price: u32) {
     venue.json(0, "data set-aside data");
-    venue.json(0, &format!("data restore {sources} --as-venue --open"));
+    venue.json(0, &format!("data restore {sources} --as-venue"));
     node.restart().and_then(|()| node.wait_ready()).unwrap();
+    venue.json(0, "venue open --admin data");
     cross(node, price);
     wait("the archive is continued", || archive_of(venue, "data")["head"].is_string());
     node.stop().unwrap();
@@ -78,36 +79,94 @@ fn an_archive_that_ends_before_the_restored_state_is_continued_after_a_gap() {
 }
 
 #[test]
-fn a_restored_venue_leaves_the_archive_of_another_with_the_same_instruments_alone() {
+fn a_venue_that_is_restored_into_the_directory_of_another_leaves_that_ones_archive_alone() {
     let venue = archive::venue("");
-    let mut node = venue.node("data");
-    (1..=3).for_each(|price| cross(&node, price));
-    node.stop().unwrap();
-    fs::rename(venue.path("archive"), venue.path("first")).unwrap();
     let mut other = venue.node("other");
-    cross(&other, 9);
+    (1..=5).for_each(|price| cross(&other, price));
     other.stop().unwrap();
     fs::remove_dir_all(venue.path("archive")).unwrap();
-    fs::rename(venue.path("first"), venue.path("archive")).unwrap();
+    let mut node = venue.node("data");
+    cross(&node, 9);
+    node.stop().unwrap();
     let before = venue.json(0, "data archive verify archive");
-    venue.json(0, "data set-aside other");
-    venue.json(0, "data restore other/old other --as-venue --open");
-    other.restart().and_then(|()| other.wait_ready()).unwrap();
-    wait_for_error(&venue, "other", "another venue or history");
+    venue.json(0, "data set-aside data");
+    venue.json(0, "data restore other data --as-venue --open");
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
     // The lock shows that the node has begun to compare the two.
     wait("the node has looked", || venue.path("archive/prune.lock").exists());
-    other.stop().unwrap();
+    wait_for_error(&venue, "data", "another venue or history");
+    node.stop().unwrap();
     assert_eq!(venue.json(0, "data archive verify archive"), before);
 }
 
 #[test]
-fn a_start_that_is_refused_beside_its_archive_leaves_no_identity_for_the_restore() {
+fn a_closed_venue_without_a_client_leaves_the_archive_as_it_is() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    cross(&node, 1);
+    let (index, time) = (last_record(&venue), gavel_text::utc_now());
+    cross(&node, 2);
+    node.stop().unwrap();
+    venue.json(0, "data set-aside data");
+    venue.json(0, &format!("data restore data/old data --until {index} --as-venue"));
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    // Its wait for the archive lasts for several of the archiver's attempts.
+    node.stop().unwrap();
+    assert_eq!(prices(&venue, "archive"), ["1", "2"]);
+
+    node.restart().and_then(|()| node.wait_ready()).unwrap();
+    venue.json(0, "venue open --admin data");
+    wait("the archive is continued", || archive_of(&venue, "data")["head"].is_string());
+    assert_eq!(prices(&venue, "archive"), ["1"]);
+    node.stop().unwrap();
+    venue.refuses(2, &format!("data restore archive --until {time:.6} --dry-run"), "has undone");
+}
+
+#[test]
+fn a_damaged_and_a_missing_file_among_the_undone_ones_keep_no_archive_from_going_on() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    let mut ends = Vec::new();
+    for price in 1..=4 {
+        cross(&node, price);
+        node.stop().unwrap();
+        ends.push(last_record(&venue));
+        node.restart().and_then(|()| node.wait_ready()).unwrap();
+    }
+    node.stop().unwrap();
+    let mut damaged = fs::read(file(&venue, 3)).unwrap();
+    damaged[250] ^= 1;
+    [3, 4].into_iter().for_each(|number| fs::remove_file(file(&venue, number)).unwrap());
+    fs::write(file(&venue, 3), damaged).unwrap();
+    recover(&venue, &mut node, &format!("archive data --until {}", ends[0]), 5);
+    venue.json(0, "data archive verify archive --replay");
+    assert_eq!(prices(&venue, "archive"), ["1", "5"]);
+}
+
+#[test]
+fn a_restore_continues_the_archive_of_its_source_although_that_is_not_named() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    cross(&node, 1);
+    node.stop().and_then(|()| node.restart()).and_then(|()| node.wait_ready()).unwrap();
+    cross(&node, 2);
+    node.kill().unwrap();
+    recover(&venue, &mut node, "data/old data", 3);
+    assert_eq!(prices(&venue, "archive"), ["1", "2", "3"]);
+}
+
+#[test]
+fn a_restore_trusts_no_identity_of_a_node_that_has_never_had_a_record() {
     let venue = archive::venue("");
     let mut node = venue.node("data");
     cross(&node, 1);
     node.stop().unwrap();
+    let identity = fs::read(venue.path("data/identity.pem")).unwrap();
     fs::remove_dir_all(venue.path("data")).unwrap();
     assert!(node.restart().and_then(|()| node.wait_ready()).is_err());
+    assert!(!venue.path("data/identity.pem").exists());
+    // Empty members of a cluster do make one.
+    fs::write(venue.path("data/identity.pem"), identity).unwrap();
     venue.json(0, "data set-aside data");
     assert!(text(&venue, "data restore archive data --as-venue").contains("identity.pem"));
 }

@@ -1,6 +1,8 @@
 //! Scenarios of failure: a killed primary, lost disks, a lost site, an upgrade that does not start.
 
 use super::lab::{CONFIRM, Lab, changes};
+use super::lifecycle::whole_archives;
+use crate::hosts::wait_until;
 use anyhow::{Context, Result, ensure};
 use std::fs;
 
@@ -39,11 +41,6 @@ pub(super) fn backup_and_restore(lab: &Lab) -> Result<()> {
     lab.hosts.ssh(primary, "ls /var/lib/gavel-archive/0*/*.gva | tail -n +3 | xargs rm")?;
     let restored = state(&lab.play(&restore("good"))?)?;
     ensure!(identities()? == identity, "the restored venue has another TLS identity");
-    // Only the archive of the standby that made the backup is sure to reach its snapshot.
-    ensure!(super::lifecycle::whole_archives(lab)? > 0, "every archive has a gap");
-    let undone = "find /var/lib/gavel-archive -maxdepth 1 -name 'undone-*'";
-    let verified = lab.on_nodes(&format!("{undone} | xargs -rn1 gavel data archive verify"))?;
-    ensure!(verified.iter().any(|it| !it.is_empty()), "no archive has kept the undone records");
     eprintln!("    saved {saved}, restored {restored}");
     ensure!(saved == restored, "the restored state differs");
     // The backup was made while the client had resting orders, which must be back.
@@ -51,7 +48,15 @@ pub(super) fn backup_and_restore(lab: &Lab) -> Result<()> {
     let listed = lab.admin(primary, "symbols")?;
     ensure!(listed["symbols"][0]["orders"].as_u64() > Some(0), "the book is empty: {listed}");
     lab.admin(primary, "mass-cancel --symbol 1")?;
-    open(lab, primary)
+    open(lab, primary)?;
+    // A gap is recorded only after twice `archive.delay_s`.
+    wait_until("the archives to go on", || Ok(whole_archives(lab).is_ok()))?;
+    // Only the archive of the standby that made the backup is sure to reach its snapshot.
+    ensure!(whole_archives(lab)? > 0, "every archive has a gap");
+    let undone = "find /var/lib/gavel-archive -maxdepth 1 -name 'undone-*'";
+    let verified = lab.on_nodes(&format!("{undone} | xargs -rn1 gavel data archive verify"))?;
+    ensure!(verified.iter().any(|it| !it.is_empty()), "no archive has kept the undone records");
+    Ok(())
 }
 
 /// Opens a recovered venue, which must have started closed.

@@ -1,13 +1,16 @@
-//! Adds the records that a restore keeps to the archives among its sources, which the restored
-//! venue can then continue without a gap.
+//! Adds the records that a restore keeps to the archives among its sources, and to those that its
+//! sources' nodes have written. The restored venue can then continue them without a gap.
 //!
 //! Invariants: an archive gains only records that follow its last one in the restored log. No file
 //! of it changes, so a restore can be run again.
 
 use super::restore_sources::Sources;
-use crate::disk::archive_folder::{Folder, OwnFolder};
+use crate::disk::archive_folder::{Folder, MEMO, OwnFolder};
 use crate::disk::file_owner::give_to_owner;
+use crate::disk::offline::Moment;
 use crate::disk::offline::log_reassembly::{Leg, Source, merge};
+use crate::disk::stored_config;
+use crate::start::config_override_files::DEFAULT_ARCHIVE;
 use anyhow::{Context, Error, Result, anyhow, ensure};
 use gavel_contract::Clock;
 use gavel_io::clock::SystemClock;
@@ -19,7 +22,23 @@ use std::path::Path;
 /// Continues each archive that ends before `leg` does, and warns of those that it cannot. `data` is
 /// the new data directory.
 pub(super) fn continue_all(sources: &Sources, leg: &Leg, data: &Path, is_dry: bool) -> Vec<String> {
-    let behind = sources.all.iter().filter(|it| it.is_archive() && it.reach.index < leg.last);
+    let mut warnings = Vec::new();
+    let mut unnamed = Vec::new();
+    if !sources.all.iter().any(Source::is_archive) {
+        for source in sources.all.iter().filter(|it| it.folder.join(MEMO).exists()) {
+            match archive_of(&source.folder) {
+                Some(archive) if unnamed.iter().any(|it: &Source| it.name == archive.name) => {}
+                Some(archive) => unnamed.push(archive),
+                None => warnings.push(format!(
+                    "The archive of {} is not found. Name it with --archive, or it will lack the \
+                     last records.",
+                    source.name
+                )),
+            }
+        }
+    }
+    let all = sources.all.iter().chain(&unnamed);
+    let behind = all.filter(|it| it.is_archive() && it.reach.index < leg.last);
     let failures = behind.filter_map(|archive| {
         let done = match (leg.chain.has(archive.reach), is_dry) {
             (false, _) => Err(anyhow!("no source has the records that follow its last one")),
@@ -35,7 +54,18 @@ pub(super) fn continue_all(sources: &Sources, leg: &Leg, data: &Path, is_dry: bo
             done.err()?
         ))
     });
-    failures.collect()
+    warnings.extend(failures);
+    warnings
+}
+
+/// The archive that the node of a data directory has written, if it is in a place that the
+/// directory tells: as configured, or the default one, which stays behind when data is set aside.
+fn archive_of(data: &Path) -> Option<Source> {
+    let configured = stored_config::settings(data).and_then(|it| Some(it.archive?.dir));
+    let defaults = data.ancestors().take(2).map(|it| it.join(DEFAULT_ARCHIVE));
+    let folder =
+        configured.into_iter().chain(defaults).find(|it| Source::own_head(it, data).is_ok())?;
+    Source::of_recent_archive(&folder, Moment::END, &[]).ok()
 }
 
 fn append(sources: &Sources, archive: &Source, leg: &Leg, data: &Path) -> Result<()> {

@@ -35,10 +35,11 @@ impl Target {
     /// A data directory, which may hold what `gavel data set-aside` leaves there.
     pub(super) fn for_node(path: &Path) -> Result<Self> {
         let remedy = "name a new directory, or run `gavel data set-aside` on it";
-        Self::beside(path, |name| set_aside::stays(name) || name == set_aside::OLD, remedy)
+        let is_set_aside = path.join(set_aside::OLD).is_dir() && !set_aside::has_data(path);
+        Self::beside(path, |name| is_set_aside || set_aside::stays(name), remedy)
     }
 
-    fn beside(path: &Path, may_hold: fn(&OsStr) -> bool, remedy: &str) -> Result<Self> {
+    fn beside(path: &Path, may_hold: impl Fn(&OsStr) -> bool, remedy: &str) -> Result<Self> {
         let is_new = !path.exists();
         let name = path.display();
         let made = DirBuilder::new().recursive(true).mode(0o700).create(path);

@@ -9,6 +9,7 @@
 
 mod continue_archives;
 mod files;
+mod identity;
 mod lost_controls;
 mod manifest;
 mod point_in_time_replay;
@@ -33,6 +34,7 @@ use gavel_io::storage::{TailingReader, segment_file_name};
 use gavel_journal::LogPoint;
 use gavel_pipeline::snapshot;
 use gavel_types::Index;
+pub use identity::carry_identity;
 pub use lost_controls::LostControls;
 pub use manifest::{Damaged, FileEntry, Manifest};
 pub use point_in_time_replay::{Counts, Rebuilt, Undone, dry_run};

@@ -61,6 +61,15 @@ fn select_until(sources: &[Source], until: Moment) -> Result<Selection> {
         "a source has a newer history, which may have undone record {last}, and no source shows \
          where it begins. Add one that does, or leave out the sources of the newer history"
     );
+    let next_and_last = leg.chain.term_at(last.next()).zip(leg.chain.term_at(last));
+    ensure!(
+        !matches!(until, Moment::Time(_))
+            || !next_and_last.is_some_and(|(next, last)| next.follows_rollback(last)),
+        "--until lies in a time that an earlier rollback has undone. For the state to which that \
+         returned, use --until {last}. For the undone records, name only sources of their \
+         history: the archive's subfolder undone-{}-*, or a data directory that was set aside",
+        last.next()
+    );
     let mut warnings = Vec::new();
     for source in sources {
         warnings.extend(compare(source, sources, &leg)?);

@@ -38,8 +38,8 @@ pub(crate) type Stands<'a> = dyn Fn(Stamp) -> Result<bool> + 'a;
 pub(crate) struct Undone {
     /// The last record that stays; `None` if no file does.
     pub(crate) last_kept: Option<Stamp>,
-    /// The first file with an undone record.
-    file: Head,
+    /// The number of the first file that has an undone record, or cannot be read.
+    number: u64,
     /// The records of that file that stand.
     standing: Vec<LogRecord>,
 }
@@ -56,30 +56,31 @@ impl StoredArchive {
         let first = *self.files.start();
         let end = *self.files.end() + 1;
         let number = first_false(first..end, |number| {
-            let last = self.head(files, number)?.header.last;
+            let last = self.readable_from(files, number)?.last;
             Ok(last.index == Index(0) || stands(last)?)
         })?;
         if number == end {
             return Ok(None);
         }
-        let file = self.head(files, number)?;
         let before = (number > first).then(|| self.head(files, number - 1)).transpose()?;
         // Without a snapshot, the files that a pruned archive would keep could not be replayed.
         let Some(before) = before.filter(|it| it.header.snapshot_file >= first) else {
-            let file = self.head(files, first)?;
-            return Ok(Some(Undone { last_kept: None, file, standing: Vec::new() }));
+            return Ok(Some(Undone { last_kept: None, number: first, standing: Vec::new() }));
         };
         let mut standing = Vec::new();
-        if file.header.kind == FileKind::Records {
-            let _ = files.records(&file, |record| {
+        if let Some(file) = files.head(number).ok().filter(|it| it.header.kind == FileKind::Records)
+        {
+            let read = files.records(&file, |record| {
                 standing.push(*record);
                 ControlFlow::Continue(())
-            })?;
+            });
+            // A damaged file moves whole. Its records that stand then become a gap.
+            standing.truncate(if read.is_ok() { standing.len() } else { 0 });
         }
         let all = 0..standing.len() as u64;
         standing.truncate(first_false(all, |at| stands(standing[at as usize].stamp))? as usize);
         let last = standing.last().map_or(before.header.last, |it| it.stamp);
-        Ok(Some(Undone { last_kept: Some(last), file, standing }))
+        Ok(Some(Undone { last_kept: Some(last), number, standing }))
     }
 
     /// Moves the undone end into a subfolder, and returns that. The caller holds
@@ -91,13 +92,20 @@ impl StoredArchive {
         data: &Path,
     ) -> Result<PathBuf> {
         let files = &mut self.reader()?;
-        let number = undone.file.header.number;
-        let kept = undone.last_kept.map_or(undone.file.header.after, |it| it.index);
-        let name = format!("{PREFIX}{}-{}", kept.next(), hex(&undone.file.hash[..4]));
+        let number = undone.number;
+        let named = self.readable_from(files, number)?;
+        let kept = undone.last_kept.map_or(named.after, |it| it.index);
+        let hash = self.head(files, named.number)?.hash;
+        let name = format!("{PREFIX}{}-{}", kept.next(), hex(&hash[..4]));
         let aside = Folder(self.folder.0.join(name));
         let first = self.first_file_from(|snapshot| snapshot.index <= kept)?.min(number);
         self.copy_from(first, &aside)
             .with_context(|| format!("cannot write {}", aside.0.display()))?;
+        if undone.last_kept.is_none() && self.is_pruned() {
+            // First, because the mark would hide the files of the next archive.
+            fs::remove_file(self.folder.0.join(MARK))?;
+            sync(&self.folder.0)?;
+        }
         let shortened = !undone.standing.is_empty();
         for later in (number + u64::from(shortened)..=*self.files.end()).rev() {
             self.remove(files, later, &aside)?;
@@ -109,9 +117,6 @@ impl StoredArchive {
             let written = Appender::open(plan, Author { folder: 0, ..author }, reader)
                 .and_then(|mut it| it.push(&undone.standing, utc).and_then(|()| it.flush(utc)));
             written.map_err(Error::msg)?;
-        } else if undone.last_kept.is_none() && self.is_pruned() {
-            fs::remove_file(self.folder.0.join(MARK))?;
-            sync(&self.folder.0)?;
         }
         Ok(aside.0)
     }
@@ -133,7 +138,7 @@ impl StoredArchive {
             let copy = aside.path(number);
             make(&aside.subfolder(number))?;
             // The kernel refuses a link to a file that another member's user has written.
-            if !copy.exists() && fs::hard_link(&file, &copy).is_err() {
+            if file.try_exists()? && !copy.exists() && fs::hard_link(&file, &copy).is_err() {
                 let draft = copy.with_extension("draft");
                 fs::copy(&file, &draft).and_then(|_| sync(&draft))?;
                 self.folder.share(&draft);
@@ -146,8 +151,13 @@ impl StoredArchive {
 
     fn remove(&self, files: &mut Files, number: u64, aside: &Folder) -> Result<()> {
         // Where locks do not work, another member may have cut and continued the archive meanwhile.
-        let copy = Reader { files: aside.clone(), codec: Zstd::new()? }.head(number)?;
-        ensure!(self.head(files, number)? == copy, "file {number} has changed meanwhile");
+        let copy = Reader { files: aside.clone(), codec: Zstd::new()? }.head(number);
+        let found = files.head(number);
+        if found.as_ref().is_err_and(|it| it.is_missing) {
+            return Ok(());
+        }
+        let is_kept = aside.path(number).exists() && found.ok() == copy.ok();
+        ensure!(is_kept, "file {number} has changed meanwhile");
         let path = self.folder.path(number);
         let removed = fs::remove_file(&path).and_then(|()| sync(&self.folder.subfolder(number)));
         removed.with_context(|| format!("cannot remove {}", path.display()))
@@ -178,12 +188,21 @@ impl StoredArchive {
         })
     }
 
-    /// Removes a node's note of the newest file, if that file was undone. True if it was.
-    pub(crate) fn forget_undone_head(folder: &Path, data: &Path) -> io::Result<bool> {
-        let noted = noted_file(data);
-        let aside =
-            noted.and_then(|(number, hash)| Self::undone_folder_with(folder, number, &hash));
-        aside.map_or(Ok(false), |_| fs::remove_file(data.join(MEMO)).map(|()| true))
+    /// Removes a node's note of the newest file, if its own history has undone that file. True if
+    /// it has.
+    pub(crate) fn forget_undone_head(
+        folder: &Path,
+        data: &Path,
+        stands: &Stands<'_>,
+    ) -> Result<bool> {
+        let Some((number, hash)) = noted_file(data) else { return Ok(false) };
+        let Some(aside) = Self::undone_folder_with(folder, number, &hash) else { return Ok(false) };
+        let head = Reader { files: Folder(aside), codec: Zstd::new()? }.head(number)?;
+        let is_undone = !stands(head.header.last)?;
+        if is_undone {
+            fs::remove_file(data.join(MEMO))?;
+        }
+        Ok(is_undone)
     }
 }
 
