@@ -133,7 +133,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
         Restored::Unpacked(manifest) => report_backup(&done, began, args.json, &manifest)?,
         Restored::Rebuilt(rebuilt) => report_rebuilt(&done, began, args.json, &rebuilt)?,
     }
-    if args.as_venue {
+    if args.as_venue && !gavel_node::force_single_node::is_directory_node(data) {
         carry_identity(args, data)?;
     }
     if !args.as_venue {

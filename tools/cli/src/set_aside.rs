@@ -9,8 +9,8 @@ use std::path::PathBuf;
 /// Options of `gavel data set-aside`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct SetAsideArgs {
-    /// The data directory of a stopped node. The venue's identity, an archive, other folders of
-    /// yours, and files that the configuration names stay in it.
+    /// The data directory of a stopped node. The venue's identity, an archive and your own files
+    /// stay in it.
     data_dir: PathBuf,
     /// Print one line of JSON.
     #[arg(long)]

@@ -48,6 +48,14 @@ pub(crate) fn check_single(data: &Path, last: Stamp, end: ArchiveEnd) -> Result<
         return Ok(());
     }
     let is_image = end.is_own && (last.term, last.index) < (end.last.term, end.last.index);
+    if is_image && last.index > Index(0) && end.last.term.follows_rollback(last.term) {
+        return Err(format!(
+            "a recovered venue has continued this node's archive. If that is the venue now, do not \
+             start this node. If it was started by mistake, stop it, and go on with this node's \
+             records: run `gavel data set-aside {0}` and `gavel data restore {0}/old {0} --as-venue`",
+            data.display()
+        ));
+    }
     if last.index == Index(0) || is_image {
         return Err(refusal(last.index, end.last.index));
     }

@@ -5,15 +5,14 @@
 //! DIR/*  ->  DIR/old.unfinished/*  ->  DIR/old/*
 //! ```
 //!
-//! Invariants: what belongs to the venue and not to one copy of its log stays (`is_data`). No
+//! Invariants: only what a node has made for its copy of the log moves (`is_data`). No
 //! node starts while the move is unfinished, and it can be run again.
 
-use super::archive_folder::sync;
+use super::archive_folder::{MEMO, sync};
 use super::file_owner::give_to_owner;
-use super::{stored_config, truncated_records};
-use crate::start::config_override_files::DEFAULT_ARCHIVE;
-use crate::venue_identity;
+use super::stored_config;
 use anyhow::{Context, Result, ensure};
+use gavel_api::{SOCKET_FILE, URL_FILE};
 use gavel_contract::LogReader;
 use gavel_io::storage::SegmentReader;
 use std::ffi::OsStr;
@@ -25,32 +24,31 @@ use std::path::{Path, PathBuf};
 pub const OLD: &str = "old";
 const UNFINISHED: &str = "old.unfinished";
 /// The file that a node locks.
-const LOCK: &str = "LOCK";
+pub(super) const LOCK: &str = "LOCK";
 
-/// True for the entries that a restore may find in a directory whose data was never set aside.
-pub(super) fn stays(name: &OsStr) -> bool {
-    [venue_identity::FILE, DEFAULT_ARCHIVE, LOCK, "lost+found"].iter().any(|it| name == *it)
-}
+/// The files and folders that a node or a recovery makes, without what follows their first dot. The
+/// identity, the lock and an archive are not among them: they outlast a copy of the log.
+#[rustfmt::skip]
+const STEMS: [&str; 29] = [
+    "alone", "audit", "audit-transfers", "clock-step", "control", "directory", "failed-record",
+    "flight-recorder", "furthest-record", "identity-lost", "joining", "last-backup", "log-repair",
+    "maintenance", "members", "meta", "orphans", "probe", "rehearsal", "reloads",
+    "restore-unfinished", "start-closed", "start-open", "switch-site", "taken", "void",
+    "void-pending", "voided", "vote",
+];
+/// The same for names whose stems an operator may use too.
+const NAMES: [&str; 5] = [MEMO, stored_config::NAME, URL_FILE, SOCKET_FILE, UNFINISHED];
+/// How the names with a number begin.
+const NUMBERED: [&str; 5] = ["wal-", "snap-", "rep-", "trd-", "voided-"];
 
-/// True for an entry that a node or a recovery has made. An operator's are other folders, such as
-/// an archive, and the files that the `configuration` names, such as the cluster's key.
-fn is_data(entry: &DirEntry, configuration: &str) -> bool {
-    let name = entry.file_name();
-    let text = name.to_string_lossy();
-    if entry.path().is_dir() {
-        return [OLD, UNFINISHED, truncated_records::FOLDER].contains(&&*text)
-            || text.starts_with("void");
-    }
-    let is_named =
-        ['"', '\''].iter().any(|quote| configuration.contains(&format!("/{text}{quote}")));
-    !stays(&name) && !is_named
-}
-
-/// True if a node has used this directory since its data was last set aside.
-pub(super) fn has_data(data: &Path) -> bool {
-    is_unfinished(data)
-        || fs::read(data.join("meta")).is_ok_and(|it| it.starts_with(b"gavel-log"))
-        || SegmentReader::new(data).segments().is_ok_and(|found| !found.is_empty())
+/// True for an entry of a data directory that is part of a node's data.
+pub(super) fn is_data(name: &OsStr) -> bool {
+    let name = name.to_str().unwrap_or_default().trim_end_matches(".tmp");
+    let stem = name.split('.').next().unwrap_or_default();
+    let mut numbers = NUMBERED.iter().filter_map(|start| stem.strip_prefix(start));
+    STEMS.contains(&stem)
+        || NAMES.contains(&name)
+        || numbers.any(|it| it.starts_with(|first: char| first.is_ascii_digit()))
 }
 
 pub(super) fn is_unfinished(data: &Path) -> bool {
@@ -76,15 +74,16 @@ pub fn set_aside(data: &Path) -> Result<Option<PathBuf>> {
     let name = data.display();
     let entries = fs::read_dir(data).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     let entries = entries.with_context(|| format!("cannot read {name}"))?;
-    let kept = [data.to_owned(), data.join(UNFINISHED)].map(|it| it.join(stored_config::NAME));
-    let configuration = kept.iter().find_map(|it| fs::read_to_string(it).ok()).unwrap_or_default();
-    let own = entries.iter().filter(|it| is_data(it, &configuration));
-    let moving = Vec::from_iter(own.map(DirEntry::file_name));
-    if !has_data(data) {
-        let is_empty = data.join(OLD).is_dir() || entries.iter().all(|it| stays(&it.file_name()));
-        ensure!(is_empty, "{name} is not the data directory of a node");
+    let names = Vec::from_iter(entries.iter().map(DirEntry::file_name));
+    if !names.iter().any(|it| is_data(it)) {
         return Ok(None);
     }
+    let is_of_node = data.join(LOCK).is_file()
+        || is_unfinished(data)
+        || fs::read(data.join("meta")).is_ok_and(|it| it.starts_with(b"gavel-log"))
+        || SegmentReader::new(data).segments().is_ok_and(|found| !found.is_empty());
+    ensure!(is_of_node, "{name} is not the data directory of a node");
+    let moving = Vec::from_iter(names.iter().filter(|it| is_data(it) || *it == OLD));
     let _lock = lock(data)?;
     let staged = data.join(UNFINISHED);
     let old = data.join(OLD);
@@ -92,7 +91,7 @@ pub fn set_aside(data: &Path) -> Result<Option<PathBuf>> {
         DirBuilder::new().recursive(true).mode(0o700).create(&staged)?;
         give_to_owner(data, &staged)?;
         sync(data)?;
-        for entry in moving.iter().filter(|it| *it != UNFINISHED) {
+        for entry in moving.iter().filter(|it| **it != UNFINISHED) {
             fs::rename(data.join(entry), staged.join(entry))?;
         }
         sync(&staged).and_then(|()| sync(data))?;
@@ -119,24 +118,19 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let data = place.path();
         fs::write(data.join("vote"), "").unwrap();
-        fs::write(data.join(LOCK), "").unwrap();
         assert!(set_aside(data).unwrap_err().to_string().contains("not the data directory"));
         for folder in [UNFINISHED, OLD, "orders"] {
             fs::create_dir(data.join(folder)).unwrap();
         }
-        for file in ["old.unfinished/meta", "old/earlier", "identity.pem", "key"] {
+        for file in ["old.unfinished/meta", "old/earlier", "identity.pem", "void-report", LOCK] {
             fs::write(data.join(file), "").unwrap();
         }
-        fs::write(data.join(stored_config::NAME), "key = '/var/lib/gavel/key'").unwrap();
         let node = lock(data).unwrap();
         assert!(set_aside(data).unwrap_err().to_string().contains("a node runs"));
         drop(node);
         assert_eq!(set_aside(data).unwrap(), Some(data.join(OLD)));
         assert_eq!(set_aside(data).unwrap(), None);
         let found = [".", "old", "old/old"].map(|it| names(&data.join(it)));
-        assert_eq!(
-            found,
-            ["LOCK identity.pem key old orders", "configuration.toml meta old vote", "earlier"]
-        );
+        assert_eq!(found, ["LOCK identity.pem old orders void-report", "meta old vote", "earlier"]);
     }
 }

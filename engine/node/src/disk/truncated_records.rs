@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use zerocopy::IntoBytes;
 
-pub(super) const FOLDER: &str = "orphans";
+const FOLDER: &str = "orphans";
 const MAGIC: &[u8; 8] = b"GAVELORP";
 /// The version of a file whose records have 128 bytes, because none has an extension.
 const BASE_VERSION: u32 = 1;

@@ -4,13 +4,14 @@
 //! which archived records stand, sets the others aside, and vouches for what is left.
 //!
 //! Invariants: an archive is changed only if it is known to be this venue's, its last record is of
-//! an older history, and the recovered venue is in use. The thread is never joined, because the folder may hang.
+//! an older history, and the recovered venue is in use. The thread is never joined, because the
+//! folder may hang.
 
 use crate::disk::offline::{Moment, Span, Stands, StoredArchive, Undone};
 use crate::disk::set_aside;
 use crate::events::event;
 use crate::venue::ReferenceDataHandle;
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, ensure};
 use gavel_book::Book;
 use gavel_contract::Plan;
 use gavel_link::CounterWriter;
@@ -42,9 +43,18 @@ impl AfterRollback {
         if !self.is_of_older_history(&newest, state)? {
             return Ok(false);
         }
-        if !state.has_been_in_use() {
-            return Ok(true);
-        }
+        // If the old venue has archived since this one began, a client here may only be looking.
+        let archived_us = newest.last.time.0 / 1_000;
+        let is_contested = ask(state, move |it| {
+            it.machine().is_closed()
+                && it.rollbacks().last().is_some_and(|it| it.name < archived_us)
+        })?;
+        ensure!(
+            !is_contested && state.has_been_in_use(),
+            "it ends with record {} of the older history, so its exports may have undone trades. It \
+             goes on after `gavel venue open`",
+            newest.last.index
+        );
         let _lock = StoredArchive::lock_for_pruning(&self.folder)?;
         let archive = StoredArchive::open(&self.folder)?;
         if archive.newest_head()?.header != newest {

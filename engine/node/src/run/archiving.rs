@@ -186,9 +186,6 @@ impl Archiving {
             self.level_at = Instant::now();
         }
         let patience = 2 * Duration::from_secs(self.settings.delay_s.into()) + STALL_MARGIN;
-        if self.is_refused() && lock(&self.folder).is_being_fitted {
-            self.level_at = Instant::now();
-        }
         shown.stalled = self.level_at.elapsed() > patience;
         diagnosis.note_archive(shown);
     }
@@ -208,10 +205,7 @@ impl Archiving {
         let Archive { index, lag_entries, error, .. } = self.shown();
         // A standby may know of committed records that its own log lacks.
         if lag_entries > 0 && !self.status.is_drained {
-            let why = error.unwrap_or_else(|| match self.is_refused() {
-                true => "The recovered venue has not been opened yet.".into(),
-                false => "The folder is too slow.".into(),
-            });
+            let why = error.unwrap_or_else(|| "The folder is too slow.".into());
             event!(
                 ArchiveIncomplete,
                 "the archive lacks the records after {index}; the next start adds them, so keep \

@@ -110,16 +110,31 @@ fn a_closed_venue_without_a_client_leaves_the_archive_as_it_is() {
     venue.json(0, "data set-aside data");
     venue.json(0, &format!("data restore data/old data --until {index} --as-venue"));
     node.restart().and_then(|()| node.wait_ready()).unwrap();
-    // Its wait for the archive lasts for several of the archiver's attempts.
-    node.stop().unwrap();
+    wait_for_error(&venue, "data", "may have undone trades");
     assert_eq!(prices(&venue, "archive"), ["1", "2"]);
-
-    node.restart().and_then(|()| node.wait_ready()).unwrap();
     venue.json(0, "venue open --admin data");
     wait("the archive is continued", || archive_of(&venue, "data")["head"].is_string());
     assert_eq!(prices(&venue, "archive"), ["1"]);
     node.stop().unwrap();
     venue.refuses(2, &format!("data restore archive --until {time:.6} --dry-run"), "has undone");
+}
+
+#[test]
+fn a_node_whose_archive_a_copy_has_continued_is_told_how_to_keep_its_own_trades() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    cross(&node, 1);
+    node.stop().unwrap();
+    venue.json(0, "data restore data copy --as-venue");
+    let swap = |from, to| {
+        fs::rename(venue.path("data"), venue.path(to)).unwrap();
+        fs::rename(venue.path(from), venue.path("data")).unwrap();
+    };
+    swap("copy", "live");
+    node.restart().and_then(|()| node.wait_ready()).and_then(|()| node.stop()).unwrap();
+    swap("live", "copy");
+    assert!(node.restart().and_then(|()| node.wait_ready()).is_err());
+    assert!(text(&venue, "node postmortem data").contains("started by mistake"));
 }
 
 #[test]

@@ -201,9 +201,8 @@ fn damage_is_refused_and_leaves_nothing_behind() {
     running.lock().unwrap();
     venue.refuses(2, "restore backup half", "is running");
     drop(running);
-    venue.refuses(2, "restore backup half", "notes");
-    fs::remove_file(half("notes")).unwrap();
     venue.json(0, "restore backup half");
+    assert_eq!(fs::read_to_string(half("notes")).unwrap(), "mine");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use crate::archive::{archive_of, columns, text};
 use crate::recovery_site::{ADMINS, Site};
 use crate::venue::wait;
+use std::collections::BTreeSet;
 use std::fs;
 
 const FIRST: &str = "DIR=nodes/node-1";
@@ -80,6 +81,11 @@ fn a_bid_that_an_earlier_time_brings_back_spends_no_money_that_was_paid_out() {
     site.cluster.stop().unwrap();
     for data in ADMINS.split(',') {
         site.follow("Go back to an earlier time", 0, &format!("DIR={data}"));
+        let left = fs::read_dir(site.venue.path(data)).unwrap().map(|it| it.unwrap().file_name());
+        assert_eq!(
+            BTreeSet::from_iter(left),
+            ["LOCK", "identity.pem", "old"].map(Into::into).into()
+        );
     }
     site.follow("Go back to an earlier time", 1, &format!("{FIRST} TIME={time:.6}"));
     site.supervise();

@@ -46,9 +46,8 @@ pub(super) fn continue_all(sources: &Sources, leg: &Leg, data: &Path, is_dry: bo
             (true, true) => Ok(()),
         };
         Some(format!(
-            "The records {} to {} are restored, but {} will not have them: {:#}. Keep the other \
-             sources, from which `gavel data orders` exports them.",
-            archive.reach.index.next(),
+            "The records up to {} are restored, but {} will have a gap before that: {:#}. Keep the \
+             other sources, from which `gavel data orders` exports the missing records.",
             leg.last,
             archive.name,
             done.err()?

@@ -32,11 +32,10 @@ impl Target {
         Self::beside(path, |name| name == LOST_AND_FOUND, "name a new directory")
     }
 
-    /// A data directory, which may hold what `gavel data set-aside` leaves there.
+    /// A data directory, which may hold anything but a node's data.
     pub(super) fn for_node(path: &Path) -> Result<Self> {
         let remedy = "name a new directory, or run `gavel data set-aside` on it";
-        let is_set_aside = path.join(set_aside::OLD).is_dir() && !set_aside::has_data(path);
-        Self::beside(path, |name| is_set_aside || set_aside::stays(name), remedy)
+        Self::beside(path, |name| !set_aside::is_data(name), remedy)
     }
 
     fn beside(path: &Path, may_hold: impl Fn(&OsStr) -> bool, remedy: &str) -> Result<Self> {
@@ -111,7 +110,7 @@ impl Target {
     pub(super) fn take_all(&mut self, folder: &Path) -> io::Result<()> {
         for entry in fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()? {
             let path = self.path.join(entry.file_name());
-            if set_aside::stays(&entry.file_name()) && path.exists() {
+            if entry.file_name() == set_aside::LOCK && path.exists() {
                 continue;
             }
             self.announce(&entry.file_name().to_string_lossy())?;

@@ -10,7 +10,7 @@ use super::manifest::{Damaged, Manifest};
 use super::point_in_time_replay::{Rebuilt, advise_until, rebuild};
 use super::restore_sources::{Request, is_packed, is_store};
 use super::source_node_staleness_check::LACKING;
-use crate::disk::offline::{self, StoredLog};
+use crate::disk::offline::{self, StoredArchive, StoredLog};
 use crate::disk::{set_aside, vote_file};
 use crate::poison::guarded_replay;
 use crate::start::closed_venue_marker;
@@ -45,6 +45,11 @@ pub enum Restored {
 /// the directory cannot be written.
 pub fn restore(request: &Request, data: &Path) -> Result<Restored> {
     refuse_target_in_source(request, data)?;
+    ensure!(
+        !is_packed(data) && !StoredArchive::is_in(data),
+        "{} is a backup or an archive, and not empty: name a data directory",
+        data.display()
+    );
     let _lock = set_aside::lock(data)?;
     let mut target = begin(data)?;
     let restored = match request.whole_backup() {
