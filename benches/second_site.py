@@ -3,80 +3,34 @@
 
 Usage, as root: cargo build --release && benches/second_site.py [--delay-ms 30] [--rate 5000]
 
-Each site is a network namespace. A process carries IP packets between two TUN devices and delays
-each, so the kernel needs no netem. Three voters are measured without and with a learner at the
-second site. Then the link and the voters die under load, and the learner takes over. The link's
-process and the learner share this machine's CPUs with the voters.
+Three voters are measured without and with a learner at the second site. Then the link and the
+voters die under load, and the learner takes over. The link's process and the learner share this
+machine's CPUs with the voters.
 Exit status 1 if a run of gavel-load is not valid.
 """
 
-import argparse
 import contextlib
-import fcntl
 import json
-import multiprocessing
-import os
-import select
-import struct
 import subprocess
 import sys
 import time
-from collections import deque
-from pathlib import Path
 from typing import Any
 
-from rig import Rig, make_parser, until
+from distant_sites import Sites, enter_first_site, host
+from rig import make_parser, until
 
-INSIDE = "GAVEL_SECOND_SITE"
-NEAR, FAR = "198.18.0.1", "198.18.0.2"
 VOTERS, LEARNER = [1, 2, 3], 4
-TUNSETIFF, IFF_TUN_NO_PI = 0x400454CA, 0x1001
-MTU_BYTES = 9_000
+
+
+def site_of(node: int) -> int:
+    return int(node == LEARNER)
 
 
 def address(node: int, port: int) -> str:
-    return f"{FAR if node == LEARNER else NEAR}:{port + node}"
+    return f"{host(site_of(node))}:{port + node}"
 
 
-def open_tun(name: bytes) -> int:
-    device = os.open("/dev/net/tun", os.O_RDWR)
-    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", name, IFF_TUN_NO_PI))
-    return device
-
-
-def carry(near: int, far: int, delay_s: float) -> None:
-    """Passes each packet from one device to the other, after the delay."""
-    flying: deque[tuple[float, int, bytes]] = deque()
-    while True:
-        timeout = max(0.0, flying[0][0] - time.monotonic()) if flying else None
-        for source in select.select([near, far], [], [], timeout)[0]:
-            target = far if source == near else near
-            flying.append((time.monotonic() + delay_s, target, os.read(source, MTU_BYTES)))
-        while flying and flying[0][0] <= time.monotonic():
-            _, target, packet = flying.popleft()
-            os.write(target, packet)
-
-
-class Sites(Rig):
-    """Two sites and their link. This process is at the first; `stack` ends all that is started."""
-
-    def __init__(self, args: argparse.Namespace, stack: contextlib.ExitStack) -> None:
-        super().__init__(args, stack)
-        keeper = str(self.spawn(["unshare", "--net", "sleep", "infinity"]).pid)
-        namespace = Path(f"/proc/{keeper}/ns/net")
-        until("the second site exists", lambda: not namespace.samefile("/proc/self/ns/net"))
-        self.far = ["nsenter", f"--net={namespace}"]
-        ends = (open_tun(b"near"), open_tun(b"far"), args.delay_ms / 1_000)
-        subprocess.run(["ip", "link", "set", "far", "netns", keeper], check=True)
-        for device, own in [("near", NEAR), ("far", FAR)]:
-            script = f"link set lo up\naddress add {own}/24 dev {device}\n"
-            script += f"link set {device} up mtu {MTU_BYTES} txqueuelen 10000\n"
-            site = self.far if own == FAR else []
-            subprocess.run([*site, "ip", "-batch", "-"], input=script, text=True, check=True)
-        self.link = multiprocessing.get_context("fork").Process(target=carry, args=ends)
-        self.link.start()
-        stack.callback(self.link.kill)
-
+class TwoSites(Sites):
     def start(self, node: int) -> subprocess.Popen[bytes]:
         peers = ", ".join(
             f'{{ id = {it}, address = "{address(it, 9020)}", orders = "{address(it, 9010)}" }}'
@@ -86,7 +40,7 @@ class Sites(Rig):
         text += f'[cluster]\nname = "sites"\nnode = {node}\nkey = "key"\npeers = [{peers}]\n'
         (self.folder / f"{node}.toml").write_text(text)
         flags = ["--config", f"{node}.toml", "--data", f"node-{node}", "--quiet"]
-        return self.spawn([*(self.far if node == LEARNER else []), self.gavel, "node", *flags])
+        return self.spawn([*self.at[site_of(node)], self.gavel, "node", *flags])
 
     def load(self, name: str) -> list[str]:
         voters = ",".join(address(node, 9010) for node in VOTERS)
@@ -97,7 +51,7 @@ class Sites(Rig):
         return int(self.ask(f"cluster switch-site node-{node} --dry-run")["index"])
 
 
-def measure(sites: Sites) -> dict[str, Any]:
+def measure(sites: TwoSites) -> dict[str, Any]:
     until("there is a key", lambda: sites.succeeds("cluster key key"))
     voters = [sites.start(node) for node in VOTERS]
     until("the first site serves", lambda: sites.succeeds("cluster status ."))
@@ -122,7 +76,7 @@ def measure(sites: Sites) -> dict[str, Any]:
     kept = sites.ask(f"cluster switch-site node-{LEARNER} --name sites --open")["index"]
     sites.start(LEARNER)
     until("the second site serves", lambda: sites.succeeds(f"cluster status node-{LEARNER}"))
-    trade = [*sites.far, sites.gavel, "trade", "--connect", address(LEARNER, 9010)]
+    trade = [*sites.at[1], sites.gavel, "trade", "--connect", address(LEARNER, 9010)]
     sites.run(trade, "sell 1 @ 100\nbuy 1 @ 100\n").check_returncode()
     first_trade_s = time.monotonic() - began
     on_a_majority = sorted(sites.last_index(node) for node in VOTERS)[1]
@@ -141,11 +95,9 @@ def main() -> None:
     parser.add_argument("--rate", type=int, default=5_000, help="orders a second")
     parser.add_argument("--seconds", type=int, default=20, help="of each run; at least 10")
     args = parser.parse_args()
-    if INSIDE not in os.environ:
-        os.environ[INSIDE] = "yes"
-        os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
+    enter_first_site()
     with contextlib.ExitStack() as stack:
-        figures = measure(Sites(args, stack))
+        figures = measure(TwoSites(args, stack, 2))
     print(json.dumps(figures))
     sys.exit(not all(figures[run].get("valid") for run in ["without_learner", "with_learner"]))
 
