@@ -179,7 +179,7 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("tick", &[
         Change("venue instrument change {symbol} --tick 0.05 --cancel-orders"),
-        Change("venue apply {ticks} --cancel-orders"),
+        Change("venue apply {ticks} --cancel-orders --loosen"),
     ]),
     ("tick-table", &[
         AwaitRules,
