@@ -48,7 +48,7 @@ pub(super) fn is_data(name: &OsStr) -> bool {
     let mut numbers = NUMBERED.iter().filter_map(|start| stem.strip_prefix(start));
     STEMS.contains(&stem)
         || NAMES.contains(&name)
-        || numbers.any(|it| it.starts_with(|first: char| first.is_ascii_digit()))
+        || numbers.any(|it| it.chars().all(|it| it.is_ascii_hexdigit() || it == '-'))
 }
 
 pub(super) fn is_unfinished(data: &Path) -> bool {
@@ -111,6 +111,12 @@ mod tests {
         let mut names = Vec::from_iter(entries.map(|it| it.into_string().unwrap()));
         names.sort();
         names.join(" ")
+    }
+
+    #[test]
+    fn a_fetched_store_is_data_and_an_operators_file_is_not() {
+        let names = ["rep-f000000000000000.gvf", "voided-7-1", "snap-notes.txt"];
+        assert_eq!(names.map(|it| is_data(it.as_ref())), [true, true, false]);
     }
 
     #[test]
