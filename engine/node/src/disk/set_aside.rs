@@ -26,29 +26,28 @@ const UNFINISHED: &str = "old.unfinished";
 /// The file that a node locks.
 pub(super) const LOCK: &str = "LOCK";
 
-/// The files and folders that a node or a recovery makes, without what follows their first dot. The
-/// identity, the lock and an archive are not among them: they outlast a copy of the log.
+/// The files and folders that a node or a recovery makes. The identity, the lock and an archive are
+/// not among them: they outlast a copy of the log.
 #[rustfmt::skip]
-const STEMS: [&str; 29] = [
-    "alone", "audit", "audit-transfers", "clock-step", "control", "directory", "failed-record",
-    "flight-recorder", "furthest-record", "identity-lost", "joining", "last-backup", "log-repair",
-    "maintenance", "members", "meta", "orphans", "probe", "rehearsal", "reloads",
-    "restore-unfinished", "start-closed", "start-open", "switch-site", "taken", "void",
-    "void-pending", "voided", "vote",
+const NAMES: &[&str] = &[
+    MEMO, stored_config::NAME, URL_FILE, SOCKET_FILE, UNFINISHED,
+    "alone", "audit.1.jsonl", "audit.head", "audit.jsonl", "audit-transfers.1.jsonl",
+    "audit-transfers.head", "audit-transfers.jsonl", "clock-step", "control", "directory",
+    "failed-record.json", "flight-recorder", "furthest-record", "identity-lost", "joining",
+    "last-backup", "log-repair", "maintenance", "members", "meta", "meta.spare", "orphans", "probe",
+    "rehearsal", "reloads", "restore-unfinished", "start-closed", "start-open", "switch-site",
+    "taken.json", "void", "void-pending", "void.ready", "void.staged", "voided", "vote",
+    "vote.alone",
 ];
-/// The same for names whose stems an operator may use too.
-const NAMES: [&str; 5] = [MEMO, stored_config::NAME, URL_FILE, SOCKET_FILE, UNFINISHED];
 /// How the names with a number begin.
-const NUMBERED: [&str; 5] = ["wal-", "snap-", "rep-", "trd-", "voided-"];
+const NUMBERED: [&str; 6] = ["wal-", "snap-", "rep-", "trd-", "voided-", "meta.started-"];
 
 /// True for an entry of a data directory that is part of a node's data.
 pub(super) fn is_data(name: &OsStr) -> bool {
     let name = name.to_str().unwrap_or_default().trim_end_matches(".tmp");
-    let stem = name.split('.').next().unwrap_or_default();
-    let mut numbers = NUMBERED.iter().filter_map(|start| stem.strip_prefix(start));
-    STEMS.contains(&stem)
-        || NAMES.contains(&name)
-        || numbers.any(|it| it.chars().all(|it| it.is_ascii_hexdigit() || it == '-'))
+    let rests = NUMBERED.iter().filter_map(|start| name.strip_prefix(start));
+    let mut numbers = rests.filter_map(|rest| rest.split(['.', '-']).next());
+    NAMES.contains(&name) || numbers.any(|number| u64::from_str_radix(number, 16).is_ok())
 }
 
 pub(super) fn is_unfinished(data: &Path) -> bool {
@@ -115,8 +114,8 @@ mod tests {
 
     #[test]
     fn a_fetched_store_is_data_and_an_operators_file_is_not() {
-        let names = ["rep-f000000000000000.gvf", "voided-7-1", "snap-notes.txt"];
-        assert_eq!(names.map(|it| is_data(it.as_ref())), [true, true, false]);
+        let names = ["rep-f000000000000000.gvf", "voided-7-1", "snap-notes.txt", "members.csv"];
+        assert_eq!(names.map(|it| is_data(it.as_ref())), [true, true, false, false]);
     }
 
     #[test]

@@ -7,7 +7,7 @@
 //! an older history, and the recovered venue is in use. The thread is never joined, because the
 //! folder may hang.
 
-use crate::disk::offline::{Moment, Span, Stands, StoredArchive, Undone};
+use crate::disk::offline::{Moment, Span, Stands, StoredArchive};
 use crate::disk::set_aside;
 use crate::events::event;
 use crate::venue::ReferenceDataHandle;
@@ -62,7 +62,7 @@ impl AfterRollback {
             return Ok(true);
         }
         let undone = archive.undone(stands)?;
-        let last_kept = undone.as_ref().map_or(Some(newest.last), |it: &Undone| it.last_kept);
+        let last_kept = undone.as_ref().map_or(Some(newest.last), |it| it.last_kept);
         if !self.is_own(&archive, &newest, last_kept, state)? {
             return Ok(false);
         }

@@ -8,7 +8,7 @@ mod undone;
 mod verify;
 
 pub use prune::Pruned;
-pub(crate) use undone::{Stands, Undone};
+pub(crate) use undone::Stands;
 pub use verify::{Expected, Verified};
 
 use super::Replayed;
@@ -25,7 +25,7 @@ use gavel_pipeline::archive::{ArchiveFiles, FileKind, Head, Header, Reader};
 use gavel_session::Sessioned;
 use gavel_text::hex;
 use gavel_types::{Index, LogRecord, Nanos, Stamp, TradingDay};
-use std::ops::{ControlFlow, RangeInclusive};
+use std::ops::{ControlFlow, Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 
 /// The files of an archive when it was opened.
@@ -252,16 +252,8 @@ impl StoredArchive {
     /// The first file of which `is_early` is false; the number after the last if there is none.
     /// An unreadable file counts as early only if a later file is early.
     fn first_beyond(&self, files: &mut Files, is_early: impl Fn(&Header) -> bool) -> Result<u64> {
-        let mut low = *self.files.start();
-        let mut high = *self.files.end() + 1;
-        while low < high {
-            let middle = low.midpoint(high);
-            match is_early(&self.readable_from(files, middle)?) {
-                true => low = middle + 1,
-                false => high = middle,
-            }
-        }
-        Ok(low)
+        let numbers = *self.files.start()..*self.files.end() + 1;
+        first_false(numbers, |number| Ok(is_early(&self.readable_from(files, number)?)))
     }
 
     /// The first header that can be read from file `number` on; at the latest, the newest file's.
@@ -285,4 +277,16 @@ impl StoredArchive {
     fn hint(&self) -> String {
         format!("{} is damaged (see `gavel data archive verify`)", self.folder.0.display())
     }
+}
+
+/// The first number for which `holds` is false, given that it is false for all later ones too.
+fn first_false(mut range: Range<u64>, mut holds: impl FnMut(u64) -> Result<bool>) -> Result<u64> {
+    while !range.is_empty() {
+        let middle = range.start.midpoint(range.end);
+        match holds(middle)? {
+            true => range.start = middle + 1,
+            false => range.end = middle,
+        }
+    }
+    Ok(range.start)
 }

@@ -12,7 +12,7 @@
 //! Not here: which records stand (run/archive_after_rollback.rs).
 
 use super::prune::MARK;
-use super::{Files, StoredArchive};
+use super::{Files, StoredArchive, first_false};
 use crate::disk::archive_folder::{Folder, MEMO, OwnFolder, sync};
 use anyhow::{Context, Error, Result, ensure};
 use gavel_contract::{Clock, Plan};
@@ -24,7 +24,7 @@ use gavel_text::hex;
 use gavel_types::{Index, LogRecord, Stamp};
 use std::fs;
 use std::io;
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 /// How the name of a subfolder with undone records begins.
@@ -75,7 +75,9 @@ impl StoredArchive {
                 ControlFlow::Continue(())
             });
             // A damaged file moves whole. Its records that stand then become a gap.
-            standing.truncate(if read.is_ok() { standing.len() } else { 0 });
+            if read.is_err() {
+                standing.clear();
+            }
         }
         let all = 0..standing.len() as u64;
         standing.truncate(first_false(all, |at| stands(standing[at as usize].stamp))? as usize);
@@ -216,16 +218,4 @@ fn has_file(folder: &Path, number: u64, hash: &str) -> bool {
     let files = Zstd::new().map(|codec| Reader { files: Folder(folder.into()), codec });
     let head = files.ok().and_then(|mut it| it.head(number).ok());
     head.is_some_and(|it| hex(&it.hash).eq_ignore_ascii_case(hash))
-}
-
-/// The first number for which `holds` is false, given that it is false for all later ones too.
-fn first_false(mut range: Range<u64>, mut holds: impl FnMut(u64) -> Result<bool>) -> Result<u64> {
-    while !range.is_empty() {
-        let middle = range.start.midpoint(range.end);
-        match holds(middle)? {
-            true => range.start = middle + 1,
-            false => range.end = middle,
-        }
-    }
-    Ok(range.start)
 }
