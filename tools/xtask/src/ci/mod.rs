@@ -7,6 +7,7 @@
 //! Limits: without `--long`, it takes up to 70 minutes on two slow cores, with a full build.
 //! Not here: the list of steps (runs.rs); what a host may lack (needs.rs).
 
+mod background;
 mod engine_copies;
 mod needs;
 mod runs;
@@ -16,6 +17,7 @@ use crate::steps::{Outcome, Steps};
 use crate::test::{self, DATA_VARIABLE};
 use crate::workspace::Workspace;
 use anyhow::Result;
+use background::Background;
 use clap::builder::PossibleValuesParser;
 use runs::{LONG, ROUTINE, Run, Work};
 use std::process::Command;
@@ -46,20 +48,42 @@ pub(crate) fn run(workspace: &Workspace, args: &CiArgs) -> Result<bool> {
     };
     let mut steps = Steps::default();
     let mut failed = Vec::new();
+    let mut background = Vec::new();
     for run in chosen {
-        if !steps.run(run.name, || Ok(outcome(workspace, run)))? {
+        if run.is_alone {
+            failed.extend(join(&mut background, &mut steps)?);
+        }
+        if !failed.is_empty() && !args.long {
+            break;
+        }
+        if let Work::Background(line) = run.work {
+            let log = workspace.target()?.join(format!("ci-{}.log", run.name));
+            background.push((run.name, Background::start(&command(workspace, line)?, log)?));
+        } else if !steps.run(run.name, || Ok(outcome(workspace, run)))? {
             failed.push(run.name);
-            if !args.long {
-                break;
-            }
         }
     }
+    failed.extend(join(&mut background, &mut steps)?);
     eprintln!("\n{}", steps.table());
     if !failed.is_empty() {
         let names = failed.join(",");
         eprintln!("ci: FAILED at {names}. To repeat it:\n    cargo xtask ci --only {names}");
     }
     Ok(failed.is_empty())
+}
+
+/// Waits for the steps in the background, and returns the names of those that have failed.
+fn join(
+    background: &mut Vec<(&'static str, Background)>,
+    steps: &mut Steps,
+) -> Result<Vec<&'static str>> {
+    let mut failed = Vec::new();
+    for (name, step) in background.drain(..) {
+        if !steps.run(name, || step.finish())? {
+            failed.push(name);
+        }
+    }
+    Ok(failed)
 }
 
 /// Runs one step, unless the host lacks something that it needs.
@@ -72,7 +96,7 @@ fn outcome(workspace: &Workspace, run: &Run) -> Outcome {
         Work::QuickTests => tests(workspace, &TestArgs { quick: true, ..one_build }),
         Work::OtherTests => tests(workspace, &TestArgs { rest: true, ..one_build }),
         Work::EngineCopies => engine_copies::check(workspace),
-        Work::Command(line) => {
+        Work::Command(line) | Work::Background(line) => {
             command(workspace, line).and_then(|mut command| workspace.succeeds(&mut command))
         }
     };
@@ -101,6 +125,12 @@ fn command(workspace: &Workspace, line: &str) -> Result<Command> {
     let data = std::env::var(DATA_VARIABLE).unwrap_or_default();
     let fill = |word: &str| word.replace("{RELEASE}", &release).replace("{GAVEL_DATA}", &data);
     let words: Vec<_> = line.split_whitespace().map(fill).collect();
+    if let ["cargo", "xtask"] = Vec::from_iter(words.iter().take(2).map(String::as_str))[..] {
+        // Cargo would wait for the lock of a build in the background.
+        let mut command = workspace.tool(workspace.target()?.join("debug/gavel-xtask"));
+        command.args(&words[2..]);
+        return Ok(command);
+    }
     if words[0] == "cargo" {
         return Ok(workspace.cargo(&words[1..]));
     }
@@ -116,7 +146,10 @@ mod tests {
 
     fn outcome_of(line: &'static str, needs: &'static [needs::Need]) -> Outcome {
         let workspace = Workspace::find().expect("tests run inside the checkout");
-        outcome(&workspace, &Run { name: "step", work: Work::Command(line), needs })
+        outcome(
+            &workspace,
+            &Run { name: "step", work: Work::Command(line), needs, is_alone: false },
+        )
     }
 
     #[test]

@@ -11,6 +11,8 @@ pub(super) struct Run {
     pub(super) work: Work,
     /// The step is skipped on a host that lacks one of these.
     pub(super) needs: &'static [Need],
+    /// True if the step first waits for those in the background, whose load would disturb it.
+    pub(super) is_alone: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -23,6 +25,8 @@ pub(super) enum Work {
     EngineCopies,
     /// A command line, which must exit with status 0.
     Command(&'static str),
+    /// The same, but the next steps begin at once.
+    Background(&'static str),
 }
 
 /// A command line for the `gavel` program that the step `build-gavel` has built.
@@ -77,19 +81,19 @@ macro_rules! readers {
 /// What runs for every commit. On a slow machine, the builds and the tests alone take an hour.
 pub(super) const ROUTINE: &[Run] = &[
     run("doctor", "cargo xtask doctor"),
-    run("check", "cargo xtask check"),
-    Run { name: "test-quick", work: Work::QuickTests, needs: &[] },
-    Run { name: "test", work: Work::OtherTests, needs: &[] },
-    run("ansible-lint", "cargo xtask ansible-lint"),
-    run("diagrams", "cargo xtask diagrams --check"),
-    run("docs", "cargo xtask docs"),
+    step("test-quick", Work::QuickTests),
+    step("test", Work::OtherTests),
     run("build-gavel", "cargo build-for-ci"),
-    Run { name: "engine-copies", work: Work::EngineCopies, needs: &[] },
+    step("engine-copies", Work::EngineCopies),
+    step("docs", Work::Background("cargo xtask docs")),
+    step("ansible-lint", Work::Background("cargo xtask ansible-lint")),
+    step("diagrams", Work::Background("cargo xtask diagrams --check")),
     run("python", "cargo xtask python --binaries {RELEASE}"),
+    // This step uses the Python environment that the one before has made.
+    step("check", Work::Background("cargo xtask check")),
     // This step installs the library with which the C++ firm of the step `venue` is built.
     run("c", "cargo xtask c-test --binaries {RELEASE}"),
     run("instructions", "{RELEASE}/instructions").needs(&[X86_64]),
-    run("packet-budget", "{RELEASE}/packet_budget").needs(&[X86_64, ROOT]),
     run("generate-day", "python3 tools/drills/generate_day.py {RELEASE}/day --commands 50000"),
     run(
         "generated-day",
@@ -102,7 +106,10 @@ pub(super) const ROUTINE: &[Run] = &[
     run("auction-day", "benches/auction_day.py --bin {RELEASE} {RELEASE}/auctions.itch"),
     run("auction-itch", "cargo xtask itch {RELEASE}/auctions.itch"),
     run("day-4096", replay!(recorded, "--pipeline 4096")).needs(&[RECORDED_DAY]),
-    run("failover", gavel!("lab drill failover --trials 5 --json")),
+    run("fix-days", "benches/fix/days.py --bin {RELEASE} --days 3").needs(&[QUICKFIX_DATA]),
+    run("fix-quotes", "benches/fix/quotes.py --bin {RELEASE}").needs(&[QUICKFIX_DATA]),
+    run("failover", gavel!("lab drill failover --trials 5 --json")).alone(),
+    run("packet-budget", "{RELEASE}/packet_budget").needs(&[X86_64, ROOT]),
     run("venue", gavel!("lab drill venue --seconds 15 --json")),
     run("race-epoll", gavel!("lab drill race --transport epoll --races 4000")),
     run("race-io-uring", gavel!("lab drill race --transport io_uring --races 4000")),
@@ -113,8 +120,6 @@ pub(super) const ROUTINE: &[Run] = &[
         gavel!("lab drill race --transport xdp --queues 4 --plaintext --races 4000"),
     )
     .needs(&[ROOT]),
-    run("fix-days", "benches/fix/days.py --bin {RELEASE} --days 3").needs(&[QUICKFIX_DATA]),
-    run("fix-quotes", "benches/fix/quotes.py --bin {RELEASE}").needs(&[QUICKFIX_DATA]),
 ];
 
 /// What `--long` runs: everything that [`ROUTINE`] leaves out or runs only briefly.
@@ -198,13 +203,21 @@ pub(super) const LONG: &[Run] = &[
     run("server-test", "cargo xtask server-test").needs(&[X86_64, TEST_HOSTS]),
 ];
 
+const fn step(name: &'static str, work: Work) -> Run {
+    Run { name, work, needs: &[], is_alone: false }
+}
+
 const fn run(name: &'static str, command: &'static str) -> Run {
-    Run { name, work: Work::Command(command), needs: &[] }
+    step(name, Work::Command(command))
 }
 
 impl Run {
     const fn needs(self, needs: &'static [Need]) -> Self {
         Self { needs, ..self }
+    }
+
+    const fn alone(self) -> Self {
+        Self { is_alone: true, ..self }
     }
 }
 
