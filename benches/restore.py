@@ -4,10 +4,15 @@
 Usage: cargo build --release, then one of
 
     benches/restore.py speed [--records 10000000]
+    benches/restore.py age [--days 10] [--seconds 10]
     benches/restore.py day SCRIPT BOOK [--levels 5]
 
 `speed` times a restore beside a restart that replays the same records. Exit status 1 if it takes
 more than twice as long.
+
+`age` fills an archive day by day under a shifted clock, for which it needs libfaketime. Each day
+gets ten snapshots, as one of 100 million records does by default. It times restores of the first
+day and of all days in turns. Exit status 1 if the latter take more than 1.5 times as long.
 
 `day` replays a recorded day with funds on three nodes, kills them at 80 %, deletes their data, and
 restores it. Exit status 1 unless each node then has every archived trade and posting, and hledger
@@ -33,14 +38,17 @@ from rig import Rig, make_parser, until
 NODES = [1, 2, 3]
 LOST_AT = 0.8
 RATIO_MAX = 2
+AGE_RATIO_MAX = 1.5
 # Few orders are in flight, so that the day lasts many times as long as the archive's delay.
 PIPELINE = 16
 
 
-def restore(rig: Rig, data: str, *flags: str) -> tuple[float, int, dict[str, Any]]:
+def restore(
+    rig: Rig, data: str, *flags: str, archive: str = "archive"
+) -> tuple[float, int, dict[str, Any]]:
     """Restores the archive: the seconds, the peak memory (MiB) and the answer."""
     shutil.rmtree(rig.folder / data, ignore_errors=True)
-    line = [rig.gavel, "data", "restore", "archive", data, "--as-venue", "--json"]
+    line = [rig.gavel, "data", "restore", archive, data, "--as-venue", "--json"]
     began = time.monotonic()
     verb = subprocess.Popen([*line, *flags], cwd=rig.folder, stdout=subprocess.PIPE)
     assert verb.stdout
@@ -83,6 +91,44 @@ def speed(rig: Rig) -> tuple[dict[str, Any], bool]:
         "restore_of_a_tenth_mib": tenth_mib,
     }
     return figures, restore_s <= RATIO_MAX * restart_s
+
+
+def trade_a_day(rig: Rig, nth: int) -> None:
+    """Runs the node under load at noon (UTC), `nth` days from now."""
+    library = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"))
+    offset_s = nth * 86_400 + 43_200 - int(time.time()) % 86_400
+    clock = [f"LD_PRELOAD={library}", f"FAKETIME={offset_s:+}", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+    ready = rig.folder / "ready"
+    ready.unlink(missing_ok=True)
+    flags = ["--config", "gavel.toml", "--data", "data", "--ready-file", str(ready), "--quiet"]
+    node = rig.spawn(["env", *clock, rig.gavel, "node", *flags])
+    until("the node serves", ready.exists)
+    address = ready.read_text().split()[0]
+    load = f"run --connect {address} --out load --rate {rig.args.rate} --seconds {rig.args.seconds}"
+    rig.run([str(rig.args.bin / "gavel-load"), *load.split()])
+    node.terminate()
+    node.wait()
+
+
+def age(rig: Rig) -> tuple[dict[str, Any], bool]:
+    tenth = rig.args.rate * rig.args.seconds // 10
+    config = re.sub(r"snapshot_records = .*", f"snapshot_records = {tenth}", CONFIG)
+    (rig.folder / "gavel.toml").write_text(f"{config}[snapshots]\nevery_records = {tenth}\n")
+    trade_a_day(rig, 1)
+    shutil.copytree(rig.folder / "archive", rig.folder / "first")
+    for nth in range(2, rig.args.days + 1):
+        trade_a_day(rig, nth)
+    names = ["first", "archive"]
+    rounds = [[restore(rig, "new", archive=it) for it in names] for _ in range(rig.args.rounds)]
+    one_s, all_s = (statistics.median(each[nth][0] for each in rounds) for nth in (0, 1))
+    one, of_all = (restored for _, _, restored in rounds[-1])
+    figures = {
+        "records": [one["index"], of_all["index"]],
+        "replayed": [one["kept"]["records"], of_all["kept"]["records"]],
+        "restore_s": [round(one_s, 3), round(all_s, 3)],
+        "ratio": round(all_s / one_s, 2),
+    }
+    return figures, all_s <= AGE_RATIO_MAX * one_s
 
 
 def replay_and_kill(rig: Rig) -> int:
@@ -155,6 +201,12 @@ def main() -> int:
     of_speed.add_argument("--records", type=int, default=10_000_000)
     of_speed.add_argument("--rate", type=int, default=100_000, help="requests a second")
     of_speed.add_argument("--rounds", type=int, default=3)
+    of_age = verbs.add_parser("age")
+    of_age.set_defaults(verb=age)
+    of_age.add_argument("--days", type=int, default=10)
+    of_age.add_argument("--seconds", type=int, default=10, help="of load in each day")
+    of_age.add_argument("--rate", type=int, default=100_000, help="requests a second")
+    of_age.add_argument("--rounds", type=int, default=5)
     of_day = verbs.add_parser("day")
     of_day.set_defaults(verb=day)
     of_day.add_argument("script", type=Path)

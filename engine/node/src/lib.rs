@@ -9,13 +9,11 @@
 //! | `admin` | the handlers of the admin API and of the control socket |
 //! | `venue` | the reference data: its reads, its changes, and its sync thread |
 //! | `observe` | probes on the hot threads; the status and the health issues |
-//! | `balance_rows` | balances and reservations as CSV and JSON lines |
-//! | `history` | trades, positions, summaries and order events as CSV and JSON lines |
 //! | `accepted_client_keys` | the clients' keys that this node accepts |
 //! | `feed` | the feed's sockets, and its re-request and GLIMPSE servers |
 //! | `void_poison_record` | voiding a poison record |
 //! | `cluster` | a member's replicator and peer network |
-//! | `disk` | the files of a data directory; backups; read-only access for tools |
+//! | `disk` | opening, checking and repairing a data directory |
 //! | `poison` | detecting a record at which the machine panics or hangs |
 //! | `control` | the control socket's messages, and its client |
 //! | `start` | flags and files -> a checked `Start`; checks of the host |
@@ -26,12 +24,12 @@
 //! Inputs -> outputs: a command line -> a serving process and its exit status.
 //! Invariants: no client is served before recovery has ended; a failed log write ends the node.
 //! Limits: those of the configuration, printed at start.
-//! Not here: anything that the simulator must run too; that is in gavel-pipeline.
+//! Not here: anything that the simulator must run too; that is in gavel-pipeline. What needs no
+//! running node is in gavel-history.
 #![forbid(unsafe_code)]
 
 mod accepted_client_keys;
 mod admin;
-pub mod balance_rows;
 pub mod cli;
 mod cluster;
 pub mod control;
@@ -39,22 +37,19 @@ mod disk;
 pub mod events;
 pub mod exit;
 mod feed;
-pub mod history;
-mod node_kind;
 mod observe;
 pub mod poison;
 mod poll_with_deadline;
 mod run;
 mod start;
 mod venue;
-pub mod venue_identity;
+mod venue_identity;
 pub mod void_poison_record;
 
 pub use accepted_client_keys::log_refusal;
 pub use cluster::site_switch_checks;
 pub use control::{digest_comparison, membership_requests};
-pub use disk::{backup, force_single_node, offline, set_aside, state_digest};
 pub use observe::health_issues;
 pub use run::{directory_node, matching_node};
-pub use start::{closed_venue_marker, directory_server_credentials, resource_checks};
+pub use start::{directory_server_credentials, resource_checks};
 pub use venue::audit_trail::document as audit_entry;

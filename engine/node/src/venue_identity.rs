@@ -8,6 +8,7 @@ use crate::exit::Failure;
 use gavel_api::lock;
 use gavel_api::model::{HealthIssue, Severity};
 use gavel_config::Settings;
+use gavel_history::data_directory::{IDENTITY, IDENTITY_LOST};
 use gavel_io::atomic_file::{Care, replace};
 use gavel_tls::Identity;
 use gavel_types::{NodeId, VenueFingerprint};
@@ -15,13 +16,6 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, OnceLock};
-
-/// The file's name in the data directory.
-pub const FILE: &str = "identity.pem";
-
-/// The file by which a restore says that it has found no identity. It later holds the fingerprint
-/// of the one that the node has made or fetched instead.
-pub(crate) const LOST: &str = "identity-lost";
 
 #[derive(Debug, Default)]
 pub(crate) struct VenueIdentity {
@@ -42,7 +36,7 @@ pub(crate) enum Trouble {
 impl VenueIdentity {
     /// Reads the file, if there is one.
     pub(crate) fn open(&self, settings: &Settings) -> Result<(), Failure> {
-        let path = settings.data_dir.join(FILE);
+        let path = settings.data_dir.join(IDENTITY);
         let identity = match gavel_text::read(&path) {
             Ok(pem) => Identity::from_pem(&pem),
             Err(_) if path.symlink_metadata().is_err_and(|it| it.kind() == ErrorKind::NotFound) => {
@@ -58,7 +52,7 @@ impl VenueIdentity {
                 path.display()
             ))
         })?;
-        let made = gavel_text::read(&settings.data_dir.join(LOST));
+        let made = gavel_text::read(&settings.data_dir.join(IDENTITY_LOST));
         let is_replacement = made.is_ok_and(|it| it == identity.fingerprint().to_string());
         self.is_replacement.store(is_replacement, Relaxed);
         self.own.get_or_init(|| identity);
@@ -125,15 +119,15 @@ impl VenueIdentity {
         identity: Result<Identity, String>,
     ) -> Result<(), Trouble> {
         let identity = identity.map_err(Trouble::Missing)?;
-        let path = data.join(FILE);
+        let path = data.join(IDENTITY);
         replace(&path, identity.pem().as_bytes(), Care::DurablePrivate).map_err(|why| {
             Trouble::Missing(format!("{} cannot be written: {why}", path.display()))
         })?;
-        if data.join(LOST).exists() {
+        if data.join(IDENTITY_LOST).exists() {
             self.is_replacement.store(true, Relaxed);
             // After a failure, only a restart would forget the health issue.
             let fingerprint = identity.fingerprint().to_string();
-            let _ = replace(&data.join(LOST), fingerprint.as_bytes(), Care::Durable);
+            let _ = replace(&data.join(IDENTITY_LOST), fingerprint.as_bytes(), Care::Durable);
         }
         event!(
             IdentityStored,

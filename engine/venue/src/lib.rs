@@ -17,6 +17,7 @@
 
 mod assets_and_fees;
 mod bands_and_volatility_ranges;
+mod bust_days;
 mod calendar;
 mod change_plan;
 mod exact_decimal;
@@ -42,6 +43,7 @@ pub use assets_and_fees::shown_fees;
 pub use bands_and_volatility_ranges::{
     CLOSE_IS_CUT, cancels_beyond_ranges, parse_width, seeding, shown_bands,
 };
+pub use bust_days::{BustDays, CLOSE_BUST_NS};
 pub use change_plan::{
     COUNTING, Context, NAME_BYTES_MAX, PhasePlan, Plan, Seed, SeedPlan, arrival, check_definition,
     define_and_bands_commands, first_bust_day, plan, plan_ahead, plan_emergency, plan_phase,

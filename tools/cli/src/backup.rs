@@ -1,18 +1,20 @@
 //! `gavel data backup` and `gavel data restore`.
 //!
 //! Inputs -> outputs: a data directory -> a backup; sources -> a data directory; what each holds.
-//! Not here: the copying and its checks (gavel-node).
+//! Not here: the copying and its checks (gavel-history).
 
 use crate::journal::period::When;
 use crate::opening::Opening;
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Context, Result};
-use gavel_node::backup::{self, Counts, LostControls, Manifest, Rebuilt, Request, Restored};
-use gavel_node::offline::Moment;
-use gavel_node::venue_identity::FILE as IDENTITY;
+use gavel_history::Moment;
+use gavel_history::backup::{self, Manifest};
+use gavel_history::data_directory::{IDENTITY, node_kind};
+use gavel_history::recovery::{self, Counts, LostControls, Made, Rebuilt, Request};
+use gavel_node::control::why_stale;
 use gavel_text::printable;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -82,7 +84,10 @@ pub(crate) struct RestoreArgs {
 /// Runs `gavel data backup`.
 pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
     let began = Instant::now();
-    let create = || backup::create_under(&args.data_dir, args.config.as_deref(), &args.backup_dir);
+    let create = || {
+        let stale = why_stale(&args.data_dir);
+        backup::create(&args.data_dir, args.config.as_deref(), &args.backup_dir, stale)
+    };
     let manifest = progress::during(COPYING, create)?;
     let done = format!("backed up to {}", args.backup_dir.display());
     report_backup(&done, began, args.json, &manifest)?;
@@ -100,20 +105,6 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
     Ok(Outcome::success_if(is_accepted))
 }
 
-/// Gives a restored venue the identity of a data directory among its sources.
-fn carry_identity(args: &RestoreArgs, data: &Path) -> Result<()> {
-    let sources = Vec::from_iter(args.log.iter().chain([&args.source]).map(PathBuf::as_path));
-    let advice = format!(
-        "Copy the venue's {IDENTITY} into {}, and over any other member's, or firms will meet a \
-         new TLS fingerprint.",
-        data.display()
-    );
-    if !backup::carry_identity(&sources, data).with_context(|| advice.clone())? && !args.json {
-        println!("{advice}");
-    }
-    Ok(())
-}
-
 /// Runs `gavel data restore`.
 pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     let began = Instant::now();
@@ -124,17 +115,22 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
         return Ok(Outcome::Success);
     }
     let Some(data) = args.data_dir.as_ref().filter(|_| !args.dry_run) else {
-        let rebuilt = with_progress(args, backup::dry_run)?;
+        let rebuilt = with_progress(args, recovery::dry_run)?;
         report_rebuilt("dry run, nothing written,", began, args.json, &rebuilt)?;
         return Ok(Outcome::Success);
     };
     let done = format!("restored to {}", data.display());
-    match with_progress(args, |request| backup::restore(request, data))? {
-        Restored::Unpacked(manifest) => report_backup(&done, began, args.json, &manifest)?,
-        Restored::Rebuilt(rebuilt) => report_rebuilt(&done, began, args.json, &rebuilt)?,
+    let restored = with_progress(args, |request| recovery::restore(request, data))?;
+    match &restored.made {
+        Made::Unpacked(manifest) => report_backup(&done, began, args.json, manifest)?,
+        Made::Rebuilt(rebuilt) => report_rebuilt(&done, began, args.json, rebuilt)?,
     }
-    if args.as_venue && !gavel_node::force_single_node::is_directory_node(data) {
-        carry_identity(args, data)?;
+    if restored.lacks_identity && !args.json {
+        println!(
+            "Copy the venue's {IDENTITY} into {}, and over any other member's, or firms will meet \
+             a new TLS fingerprint.",
+            data.display()
+        );
     }
     if !args.as_venue {
         eprintln!(
@@ -145,7 +141,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<Outcome> {
     }
     if !args.json {
         println!("Start the node. In a cluster, first run `gavel data set-aside` on all others.");
-        if !gavel_node::force_single_node::is_directory_node(data) {
+        if !node_kind::is_hosted(data) {
             args.opening.print_next_step();
         }
     }

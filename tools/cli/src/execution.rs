@@ -2,11 +2,11 @@
 
 use gavel_client::SequencedBody;
 use gavel_fix::{Identified, number_of};
-use gavel_node::history::Amount;
 use gavel_types::{
     CancelReason, ClOrdId, ExecTrade, OrderId, OrderRejectReason, OrderState, Price, Report,
     ReportBody, Side,
 };
+use gavel_venue::Amount;
 
 /// One step in the life of an order.
 #[derive(Clone, Debug)]

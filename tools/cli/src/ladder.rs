@@ -1,7 +1,7 @@
 //! A book drawn as a price ladder: asks above, bids below, prices in the middle.
 
-use gavel_node::history::Amount;
 use gavel_types::{Decimal, MdLevel, Price, Side};
+use gavel_venue::Amount;
 
 /// One line of a ladder.
 pub(crate) struct Rung {

@@ -40,7 +40,7 @@ mod void;
 use args::{Args, Verb};
 use clap::{CommandFactory, FromArgMatches};
 use gavel_command::{outcome, pause, progress, session};
-use gavel_node::backup::Damaged;
+use gavel_history::backup::Damaged;
 use outcome::Outcome;
 use std::ffi::OsString;
 use std::process::ExitCode;

@@ -6,6 +6,7 @@
 
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
+use gavel_history::data_directory::FLIGHT_RECORDER;
 use gavel_node::events::{Event, Kind, flight_recorder};
 use gavel_text::printable;
 use std::path::PathBuf;
@@ -23,7 +24,7 @@ pub(crate) struct PostmortemArgs {
 /// Runs the verb.
 pub(crate) fn run(args: &PostmortemArgs) -> Result<Outcome> {
     let recording = flight_recorder::read(&args.dir).with_context(|| {
-        let file = args.dir.join(flight_recorder::NAME);
+        let file = args.dir.join(FLIGHT_RECORDER);
         format!("cannot read {}; name a node's data directory, as its owner", file.display())
     })?;
     if args.json {

@@ -2,7 +2,7 @@
 
 use crate::outcome::Outcome;
 use anyhow::Result;
-use gavel_node::set_aside::set_aside;
+use gavel_history::data_directory::set_aside::set_aside;
 use gavel_text::printable;
 use std::path::PathBuf;
 

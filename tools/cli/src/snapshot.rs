@@ -13,10 +13,11 @@ use anyhow::{Context, Result, ensure};
 use gavel_book::Book;
 use gavel_config::Settings;
 use gavel_contract::{Codec, FileStore};
+use gavel_history::data_directory::stored_config;
+use gavel_history::log::StoredLog;
 use gavel_io::clock::SystemClock;
 use gavel_io::file_store::{self, DataFiles};
 use gavel_io::zstd_codec::Zstd;
-use gavel_node::offline::{self, StoredLog};
 use gavel_pipeline::Given;
 use gavel_pipeline::snapshot::{self, BadSnapshot};
 use gavel_session::Sessioned;
@@ -103,7 +104,7 @@ pub(crate) fn run(verb: &SnapshotVerb) -> Result<Outcome> {
         SnapshotVerb::Inspect { path, .. } => look(path, None)?,
         SnapshotVerb::Verify { path, config, .. } => {
             let directory = path.parent().filter(|_| path.is_file()).unwrap_or(path);
-            look(path, Some(&offline::configuration(directory, config.as_deref())?.1))?
+            look(path, Some(&stored_config::configuration(directory, config.as_deref())?.1))?
         }
     };
     let (SnapshotVerb::Inspect { json, .. } | SnapshotVerb::Verify { json, .. }) = verb;

@@ -33,7 +33,7 @@ pub(crate) struct VoidArgs {
 
 pub(crate) fn run(args: &VoidArgs) -> Result<Outcome> {
     let data = &args.data_dir;
-    let (_, settings) = gavel_node::offline::configuration(data, None)?;
+    let (_, settings) = gavel_history::data_directory::stored_config::configuration(data, None)?;
     let found = progress::during("replaying", || diagnose(data, &settings, Index(args.record)))?;
     let request = VoidRequest { others_are_down: args.others_are_down, is_dry_run: args.dry_run };
     decide(data, &settings, &found, request)?;

@@ -18,5 +18,5 @@ mod runner;
 pub mod up;
 
 use gavel_command::{outcome, pause, progress, session};
+use gavel_history::state_digest;
 use gavel_lab::{cluster, hosts, load};
-use gavel_node::state_digest;

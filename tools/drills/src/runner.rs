@@ -159,7 +159,7 @@ impl Runner {
         cluster.stop()?;
         let book_digest = |addr| {
             let data = cluster.data(addr).context("a node has a directory")?;
-            Ok(state_digest::digest(data, &settings, || ())?.book_digest)
+            Ok(state_digest::digest(data, &settings)?.book_digest)
         };
         let book_digests = cluster.addrs().into_iter().map(book_digest).collect::<Result<_>>()?;
         Ok(Ending { cluster, findings, resent, books_compared, books_different, book_digests })

@@ -5,15 +5,15 @@
 use super::cluster_changes::Cluster;
 use super::emergency_control_wins::EmergencyControls;
 use super::export_caches::{EndedUnits, Lookups};
-use crate::history::daily_trade_statistics::Volumes;
 use crate::observe::symbol_move_export::Pages;
 use crate::observe::{Examiner, host_metrics};
 use crate::start::Start;
-use crate::start::config_override_files::REHEARSAL;
 use crate::venue::ReferenceDataHandle;
 use gavel_admin::health_rules;
 use gavel_api::model::{Host, Status};
 use gavel_api::{lock, unix_seconds};
+use gavel_history::data_directory::REHEARSAL;
+use gavel_history::export::daily_trade_statistics::Volumes;
 use gavel_io::clock::SystemClock;
 use gavel_io::socket_owner::SocketOwners;
 use gavel_link::Watermark;
@@ -30,7 +30,7 @@ const TUNING_INTERVAL: Duration = Duration::from_secs(300);
 
 /// A listing of balances that is partly read: the name of its next page, the time of its latest,
 /// and its rows with the number of those that are read.
-type Listing = (String, Instant, (crate::balance_rows::Sheet, usize));
+type Listing = (String, Instant, (gavel_history::export::balance_rows::Sheet, usize));
 
 pub(crate) struct Service {
     pub(super) start: Start,

@@ -1,12 +1,12 @@
 //! Ends the process when the replicator meets a fault.
 
 use crate::disk::log_behind_archive_check;
-use crate::disk::truncated_records::OrphanFiles;
-use crate::disk::vote_file::VoteFile;
 use crate::events::{self, event};
 use crate::exit;
 use crate::start::ready_file::ReadyFile;
 use gavel_contract::{Agent, Now};
+use gavel_history::data_directory::truncated_records::OrphanFiles;
+use gavel_history::data_directory::vote_file::VoteFile;
 use gavel_io::allocation_guard;
 use gavel_io::peers::PeerNet;
 use gavel_pipeline::Difference;

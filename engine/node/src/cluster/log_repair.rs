@@ -14,12 +14,12 @@
 use super::peer_rpc::{self, Others};
 use super::replicator_handle::ReplicatorHandle;
 use crate::disk::log_repair::{Part, Search};
-use crate::disk::offline::log_reassembly::Source;
-use crate::disk::vote_file;
 use crate::events::event;
 use anyhow::{Context, Error, Result};
 use gavel_api::lock;
 use gavel_config::Settings;
+use gavel_history::data_directory::vote_file;
+use gavel_history::sources::Source;
 use gavel_types::{Index, LogId, LogRecord, Term};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};

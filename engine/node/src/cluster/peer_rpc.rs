@@ -8,11 +8,10 @@
 
 use super::peer_network_maintenance::peers;
 use super::start_member::peer_options;
-use crate::disk::members_file;
-use crate::start::config_override_files::REHEARSAL;
 use gavel_api::lock;
 use gavel_config::ClusterSettings;
 use gavel_contract::{MemberRole, Plan};
+use gavel_history::data_directory::{REHEARSAL, members_file};
 use gavel_io::peers::{ClusterKey, PeerOptions, REHEARSAL_BITS, connect_for_calls};
 use gavel_pipeline::Given;
 use gavel_raft::NodeSet;

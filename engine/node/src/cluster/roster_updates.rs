@@ -5,8 +5,8 @@
 
 use super::peer_network_maintenance::OrderAddresses;
 use crate::control::membership_requests::Member;
-use crate::disk::members_file::{NAME, write};
 use crate::events::event;
+use gavel_history::data_directory::members_file::{NAME, write};
 use gavel_io::peers::{AddressBook, PeerNet};
 use gavel_io::thread_wakeup::{self, Unparker};
 use gavel_replication::{Roster, RosterEnds, RosterUpdate};

@@ -1,14 +1,14 @@
 //! What can be observed from a member's data directory before that member takes the venue over.
 //!
 //! Invariants: nothing is changed. What cannot be read or reached counts as not observed.
-//! Not here: the decision (disk/force_single_node.rs); the first start (split_brain_guard.rs).
+//! Not here: the decision (gavel-history); the first start (split_brain_guard.rs).
 
 use super::split_brain_guard::ask_histories;
 use super::start_member::peer_options;
-use crate::disk::{log_behind_archive_check, members_file, stored_config};
-use crate::start::config_override_files::REHEARSAL;
+use crate::disk::log_behind_archive_check;
 use gavel_config::{Settings, expand};
 use gavel_contract::MemberRole;
+use gavel_history::data_directory::{REHEARSAL, members_file, stored_config};
 use gavel_io::peers::ClusterKey;
 use gavel_pipeline::Given;
 use gavel_replication::Roster;

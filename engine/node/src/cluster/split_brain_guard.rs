@@ -5,9 +5,9 @@
 //! the operator's statement stands (SAFETY 16).
 //! Limits: [`PATIENCE`].
 
-use crate::disk::force_single_node::DECISION;
-use crate::disk::{members_file, stored_config, vote_file};
 use gavel_contract::Address;
+use gavel_history::data_directory::{members_file, stored_config, vote_file};
+use gavel_history::recovery::survivor::DECISION;
 use gavel_io::peers::{PeerOptions, ask_history};
 use gavel_replication::Roster;
 use gavel_types::NodeId;

@@ -9,12 +9,13 @@ use super::fail_stop::NodeReplicator;
 use super::replicator_handle::ReplicatorHandle;
 use super::{peer_network_maintenance, roster_updates, split_brain_guard};
 use crate::disk::concrete_node_types::{Node, NodePorts};
-use crate::disk::{members_file, stored_config, truncated_records, vote_file};
 use crate::events::event;
 use crate::exit::{self, Failure};
-use crate::start::config_override_files::REHEARSAL;
 use gavel_config::ClusterSettings;
 use gavel_contract::{Egress, Ingress, LogReader, OrderMachine, Plan};
+use gavel_history::data_directory::{
+    REHEARSAL, members_file, stored_config, truncated_records, vote_file,
+};
 use gavel_io::atomic_file::{Care, replace};
 use gavel_io::clock::{SystemClock, lease_clocks};
 use gavel_io::close_sockets_on_kill::MemoryHolder;
@@ -81,7 +82,9 @@ pub(crate) fn assemble<M: OrderMachine, I: Ingress, E: Egress>(
     let more = MemberPorts { supply, files, codec };
     let mode = StartMode::Member { cluster: &cluster.plan, ports: more, vote: last_vote };
     let mut node = gavel_pipeline::assemble(plan, make, log, incarnation, clock, ports, mode)
-        .map_err(|why| stored_config::refusal(data, &plan.book, &why))?;
+        .map_err(|why| {
+            Failure::new(exit::RECOVERY, stored_config::refusal(data, &plan.book, &why))
+        })?;
     let mut member = node.member.take().expect("the node was assembled as a member");
     if member.found.unsure != Default::default() {
         event!(

@@ -16,9 +16,11 @@ pub mod membership_requests;
 mod protocol;
 pub(crate) mod refusal_messages;
 pub(crate) mod socket;
+mod staleness;
 
 pub use await_completion::{Effect, Unfinished, await_effect, usual_timeout};
 pub(crate) use protocol::describe_impairment;
 pub use protocol::{Answer, Envelope, Peer, Request, Status};
 pub use refusal_messages::TRY_AGAIN;
 pub use socket::{SOCKET, ask, send};
+pub use staleness::why_stale;

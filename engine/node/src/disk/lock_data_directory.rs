@@ -1,9 +1,9 @@
 //! Locks a data directory for a node, unless it holds something else.
 
-use super::{backup, set_aside};
 use crate::exit::Failure;
-use crate::node_kind;
 use gavel_contract::LogReader;
+use gavel_history::data_directory::{node_kind, set_aside};
+use gavel_history::{backup, recovery};
 use gavel_io::storage::{LogDirectory, SegmentReader};
 use std::path::Path;
 
@@ -36,7 +36,7 @@ fn lock(data: &Path) -> Result<LogDirectory, Failure> {
 /// Why `path` cannot be a data directory, if a tool has not finished with it, or it is a backup, a
 /// file or a dangling link.
 fn obstacle(path: &Path) -> Option<String> {
-    if backup::is_unfinished(path) {
+    if recovery::is_unfinished(path) {
         let name = path.display();
         return Some(format!(
             "the restore into {name} has not finished. Wait for it, or run it again"

@@ -4,9 +4,9 @@
 //! Limits: [`PATIENCE`].
 //! Not here: a cluster member, which may lag its archive until it leads (gavel-replication).
 
-use super::archive_folder::{Folder, MEMO};
-use super::vote_file;
 use gavel_config::Settings;
+use gavel_history::archive::folder::Folder;
+use gavel_history::data_directory::{ARCHIVE_HEAD, vote_file};
 use gavel_io::zstd_codec::Zstd;
 use gavel_pipeline::Given;
 use gavel_pipeline::archive::{ArchiveFiles, Memo, Reader};
@@ -24,7 +24,8 @@ const PATIENCE: Duration = Duration::from_secs(2);
 pub(crate) fn end(settings: &Settings, disk: Option<u64>) -> Option<ArchiveEnd> {
     let folder = Folder(settings.archive.as_ref()?.dir.clone());
     let venue = Given::of(&settings.plan).instruments();
-    let memo = std::fs::read(settings.data_dir.join(MEMO)).ok().and_then(|it| Memo::parse(&it));
+    let memo =
+        std::fs::read(settings.data_dir.join(ARCHIVE_HEAD)).ok().and_then(|it| Memo::parse(&it));
     let read = move || {
         let mut archive = Reader { files: folder, codec: Zstd::new().ok()? };
         let newest = archive.files.newest().ok()?;

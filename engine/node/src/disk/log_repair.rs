@@ -12,13 +12,13 @@
 //! Limits: the records after the damage are held in memory, compressed. [`PART_RECORDS_MAX`].
 //! Not here: when a member repairs its log, and how it asks its peers (cluster/log_repair.rs).
 
-use super::offline::StoredLog;
-use super::offline::log_reassembly::Source;
-use super::vote_file;
 use crate::events::event;
 use anyhow::{Context, Result, ensure};
 use gavel_config::Settings;
 use gavel_contract::SegmentNo;
+use gavel_history::data_directory::vote_file;
+use gavel_history::log::StoredLog;
+use gavel_history::sources::Source;
 use gavel_io::atomic_file::{Care, replace};
 use gavel_io::storage::{LogDirectory, TailingReader, segment_file_name};
 use gavel_journal::offline_append::Appender;
@@ -187,7 +187,7 @@ fn compress(bytes: &[u8]) -> io::Result<Vec<u8>> {
 /// Where recovery ends the log, and the size of its segments.
 fn scan(data: &Path) -> Result<(Recovered, u64)> {
     let log = StoredLog::open(data)?;
-    let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
+    let start = log.newest_start()?;
     let mark = log.vote.map(|vote| vote.mark).unwrap_or_default();
     let mut reader = TailingReader::new(data)?;
     Ok((

@@ -10,14 +10,13 @@
 
 use super::entry::Event;
 use super::kinds::Level;
+use gavel_history::data_directory::{FLIGHT_RECORDER, has_running_node};
 use serde::Serialize;
-use std::fs::{File, TryLockError};
+use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// The file's name in the data directory.
-pub const NAME: &str = "flight-recorder";
 /// The number of events that are kept.
 pub const SLOTS: u64 = 256;
 const SLOT_BYTES: usize = 1_024;
@@ -37,10 +36,9 @@ pub struct Recording {
 /// # Errors
 /// If there is none, or it cannot be read.
 pub fn read(directory: &Path) -> io::Result<Recording> {
-    let file = File::open(directory.join(NAME))?;
+    let file = File::open(directory.join(FLIGHT_RECORDER))?;
     let events = slots(&file)?.into_iter().map(|(_, event)| event).collect();
-    let running = matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock));
-    Ok(Recording { running, events })
+    Ok(Recording { running: has_running_node(directory), events })
 }
 
 pub(super) struct Recorder {
@@ -52,7 +50,7 @@ pub(super) struct Recorder {
 
 impl Recorder {
     pub(super) fn new(directory: &Path) -> Self {
-        Self { path: directory.join(NAME), file: None, sequence: 0 }
+        Self { path: directory.join(FLIGHT_RECORDER), file: None, sequence: 0 }
     }
 
     pub(super) fn append(&mut self, event: Event) -> io::Result<()> {
@@ -121,7 +119,8 @@ mod tests {
             let mut recorder = Recorder::new(directory.path());
             run.for_each(|n| recorder.append(Event::now(Kind::Snapshot, &n.to_string())).unwrap());
         }
-        let file = File::options().write(true).open(directory.path().join(NAME)).unwrap();
+        let file =
+            File::options().write(true).open(directory.path().join(FLIGHT_RECORDER)).unwrap();
         file.write_all_at(b"X", 100 * SLOT_BYTES as u64 + 30).unwrap();
         assert_eq!(file.metadata().unwrap().len(), FILE_BYTES);
         let events = read(directory.path()).unwrap().events;

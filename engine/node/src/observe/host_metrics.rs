@@ -77,5 +77,5 @@ pub(super) fn read_storage(storage: &mut Storage, settings: &gavel_config::Setti
     storage.log_entries = last.saturating_sub(snapshots.first().map_or(0, |newest| newest.index));
     storage.snapshot_age_seconds = snapshots.first().map(|newest| age(newest.time));
     storage.backup_age_seconds =
-        crate::disk::backup::last_made(data_dir).map(unix_seconds).map(age);
+        gavel_history::backup::last_made(data_dir).map(unix_seconds).map(age);
 }

@@ -3,21 +3,17 @@
 //! Invariants: a machine that hangs ends the process, as one that panics does.
 //! Not here: whether the record fails again, and what follows from that (void).
 
-use super::hang_detector::{HangDetector, POLL};
 use crate::events::{self, event};
 use gavel_contract::{ApplyProbe, Applying};
-use gavel_io::atomic_file::{Care, replace};
+use gavel_history::data_directory::executor_progress::Suspect;
+use gavel_history::guarded_replay::hang_detector::{HangDetector, POLL};
 use gavel_link::Watermark;
 use gavel_types::{CommandKind, Index, LogId, SessionSlot};
-use serde::{Deserialize, Serialize};
 use std::cell::OnceCell;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock, Once, OnceLock};
-use std::{fs, io, panic, thread};
-
-/// The file in the data directory that holds a [`Suspect`].
-const NAME: &str = "failed-record.json";
+use std::{io, panic, thread};
 
 /// What to do about a failure that voiding cannot end.
 pub(crate) const RESTORE_ADVICE: &str = "If it recurs at every node, go back to a time before it \
@@ -30,26 +26,6 @@ static COMMIT: OnceLock<Watermark> = OnceLock::new();
 
 thread_local! {
     static OWN: OnceCell<Arc<ApplyProbe>> = const { OnceCell::new() };
-}
-
-/// The record at which the last process has failed.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Suspect {
-    pub(crate) index: u64,
-    pub(crate) term: u64,
-    /// True if the process knew that, even if its log does not say so yet.
-    pub(crate) is_committed: bool,
-}
-
-impl Suspect {
-    pub(crate) fn read(data: &Path) -> Option<Self> {
-        serde_json::from_slice(&fs::read(data.join(NAME)).ok()?).ok()
-    }
-
-    pub(crate) fn forget(data: &Path) {
-        // If the file stays, the next start only checks the record again.
-        let _ = fs::remove_file(data.join(NAME));
-    }
 }
 
 /// Begins to watch the machines of a matching node. Call it on the thread that recovers.
@@ -123,10 +99,7 @@ fn report(data: &Path, at: Applying, how: &str) {
     ONCE.call_once(|| {
         let LogId { term, index } = at.record;
         let is_committed = COMMIT.get().is_none_or(|commit| commit.read().index >= index);
-        let suspect = Suspect { index: index.0, term: term.0, is_committed };
-        let text = serde_json::to_vec(&suspect).expect("it is only numbers");
-        // A sync would delay the failover. Without the file, the record is met once more.
-        let _ = replace(&data.join(NAME), &text, Care::Visible);
+        Suspect { index: index.0, term: term.0, is_committed }.write(data);
         let kind = CommandKind::from_code(at.kind);
         let mut what = kind.map_or("unknown".into(), |kind| format!("{kind:?}"));
         if at.session != SessionSlot::NONE {

@@ -5,7 +5,5 @@
 
 pub(crate) mod applied_high_water_mark;
 pub(crate) mod crash_report;
-pub mod guarded_replay;
 
 pub use crash_report::advice_for;
-mod hang_detector;

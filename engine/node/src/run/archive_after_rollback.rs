@@ -7,13 +7,14 @@
 //! an older history, and the recovered venue is in use. The thread is never joined, because the
 //! folder may hang.
 
-use crate::disk::offline::{Moment, Span, Stands, StoredArchive};
-use crate::disk::set_aside;
 use crate::events::event;
 use crate::venue::ReferenceDataHandle;
 use anyhow::{Result, anyhow, ensure};
 use gavel_book::Book;
 use gavel_contract::Plan;
+use gavel_history::archive::{Stands, StoredArchive};
+use gavel_history::data_directory::set_aside;
+use gavel_history::{Moment, Span};
 use gavel_link::CounterWriter;
 use gavel_pipeline::Given;
 use gavel_pipeline::archive::{Author, Header};

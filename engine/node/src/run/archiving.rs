@@ -6,10 +6,7 @@
 
 use super::archive_after_rollback::AfterRollback;
 use super::background_agent_thread::{self, AfterWork};
-use crate::disk::archive_folder::digest;
-use crate::disk::archive_folder::{MEMO, OwnFolder};
 use crate::disk::concrete_node_types::Node;
-use crate::disk::offline::head_text;
 use crate::events::event;
 use crate::exit::{Failure, no_thread};
 use crate::observe::health_issues::Diagnosis;
@@ -18,6 +15,9 @@ use gavel_api::lock;
 use gavel_api::model::{Archive, ArchiveGap};
 use gavel_config::{ArchiveSettings, Settings};
 use gavel_contract::{Egress, Ingress, OrderMachine};
+use gavel_history::archive::folder::{OwnFolder, digest};
+use gavel_history::archive::head_text;
+use gavel_history::data_directory::ARCHIVE_HEAD;
 use gavel_io::clock::SystemClock;
 use gavel_io::disk_space_and_clock_status::disk_bytes;
 use gavel_io::file_store::DataFiles;
@@ -150,7 +150,7 @@ impl Archiving {
             level_at: Instant::now(),
             began: SystemTime::now(),
             settings,
-            memo: all.data_dir.join(MEMO),
+            memo: all.data_dir.join(ARCHIVE_HEAD),
         }))
     }
 

@@ -10,13 +10,14 @@ use crate::cluster::fail_stop::FailStop;
 use crate::cluster::start_member::{self, Member};
 use crate::disk::concrete_node_types::{Node, NodePorts};
 use crate::disk::deferred_error_drop::relay_disk_full;
-use crate::disk::{log_behind_archive_check, log_repair, stored_config, vote_file};
+use crate::disk::{log_behind_archive_check, log_repair};
 use crate::events;
 use crate::exit::{self, Failure};
 use crate::start::Start;
 use crate::start::ready_file::ReadyFile;
 use gavel_config::{DurableMode, Settings};
 use gavel_contract::{Clock, Egress, Ingress, LogReader, OrderMachine, Plan};
+use gavel_history::data_directory::{stored_config, vote_file};
 use gavel_io::clock::SystemClock;
 use gavel_io::file_store::DataFiles;
 use gavel_io::storage::{self, FileLogStore, Identity, LogDirectory, StoreOptions};
@@ -209,7 +210,7 @@ fn single<M: OrderMachine, I: Ingress, E: Egress>(
     let vote = vote_file::vouched(data).map_err(Failure::directory)?;
     let mode = vote.map_or(StartMode::Single, StartMode::FormerMember);
     assemble(plan, make, log, incarnation, clock, ports, mode)
-        .map_err(|why| stored_config::refusal(data, &plan.book, &why))
+        .map_err(|why| Failure::new(exit::RECOVERY, stored_config::refusal(data, &plan.book, &why)))
 }
 
 fn store_options(start: &Start) -> StoreOptions {

@@ -3,15 +3,7 @@
 use gavel_api::model::{HealthIssue, Severity};
 use gavel_config::Settings;
 use gavel_contract::CopyRule;
-use std::io::{self, ErrorKind};
-use std::path::Path;
-
-/// The folder of the order archive, if a node needs one and its configuration names none.
-pub(crate) const DEFAULT_ARCHIVE: &str = "archive";
-/// Marks a restored copy that nobody has declared to be the venue.
-pub(crate) const REHEARSAL: &str = "rehearsal";
-/// Marks a member that has taken the venue over, until it has other members again.
-pub(crate) const SWITCH_SITE: &str = "switch-site";
+use gavel_history::data_directory::{REHEARSAL, SWITCH_SITE};
 
 /// Switches off all by which a rehearsal would act as the venue. Returns its health issue.
 pub(super) fn confine_rehearsal(settings: &mut Settings) -> Option<HealthIssue> {
@@ -48,12 +40,4 @@ pub(super) fn follow_site_switch(settings: &mut Settings) {
         cluster.plan.ack = CopyRule::QUORUM;
     }
     settings.plan.members = cluster.member_addresses();
-}
-
-/// Lets all of `cluster.peers` count again from the next start.
-pub(crate) fn end_site_switch(data: &Path) -> io::Result<()> {
-    match std::fs::remove_file(data.join(SWITCH_SITE)) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-        removed => removed,
-    }
 }

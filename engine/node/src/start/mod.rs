@@ -5,7 +5,6 @@
 
 pub(crate) mod admin_credentials;
 pub(crate) mod args;
-pub mod closed_venue_marker;
 pub(crate) mod config_override_files;
 pub(crate) mod config_warnings;
 pub(crate) mod credentials;

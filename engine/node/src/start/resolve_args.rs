@@ -8,6 +8,7 @@ use super::path_expansion::{COMMAND_LINE, Origin, absolute};
 use super::validated_inputs::Start;
 use super::{admin_credentials, config_override_files, thread_topology, xdp_config_validation};
 use gavel_config::{ConfigError, Settings, parse_keys};
+use gavel_history::data_directory::{DEFAULT_ARCHIVE, closed_venue_marker};
 use gavel_io::xdp::Redirect;
 use gavel_io::{cpu, ed25519_auth};
 use std::path::{Path, PathBuf};
@@ -24,7 +25,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
     let flags = apply_flags(&args, &mut settings)?;
     place_archive(&args, &mut settings, &key("archive.dir"), &mut notes)?;
     config_override_files::follow_site_switch(&mut settings);
-    super::closed_venue_marker::follow(&mut settings)
+    closed_venue_marker::follow(&mut settings)
         .map_err(|why| key("cluster.matching_rules_max").refuse("is too low", &why))?;
     let rehearsal = config_override_files::confine_rehearsal(&mut settings);
     let keys = match &settings.keys {
@@ -121,7 +122,7 @@ fn place_archive(
         let dir = Origin::flag("--default-archive").path(written, notes)?;
         settings.archive_by_default(absolute(&dir));
     } else if settings.serves_beyond_loopback() {
-        settings.archive_by_default(settings.data_dir.join(config_override_files::DEFAULT_ARCHIVE));
+        settings.archive_by_default(settings.data_dir.join(DEFAULT_ARCHIVE));
     }
     Ok(())
 }

@@ -6,14 +6,12 @@
 //! Limits: [`LOOK_BACK_NS`], [`ARCHIVE_POLL`]; the memory of one machine, and a copy of the stores
 //! under TMPDIR.
 
-use crate::disk::offline::Moment;
-use crate::disk::offline::log_reassembly::{
-    Chain, LOOK_BACK_NS, Leg, Replay, Source, despite_damage,
-};
 use crate::events::event;
 use crate::start::resource_checks;
 use anyhow::{Context, Error, Result, ensure};
 use gavel_config::Settings;
+use gavel_history::Moment;
+use gavel_history::sources::{Chain, LOOK_BACK_NS, Leg, Replay, Source, despite_damage};
 use gavel_types::{Index, Stamp};
 use std::path::Path;
 use std::thread::{self, JoinHandle};

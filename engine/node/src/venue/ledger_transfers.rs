@@ -82,7 +82,7 @@ impl ReferenceDataHandle {
         let detail = format!(
             "This node's log lacks record {} of {}, which the sender has seen, so no transfer is \
              made. If the node runs on an old disk image, stop it: see \"An old image\" in \
-             docs/operating/backup.md. After a restore, enter the lost transfers again with \
+             docs/reference/rollbacks.md. After a restore, enter the lost transfers again with \
              --reenter --after 0.",
             seen.index,
             gavel_venue::instant(seen.time)

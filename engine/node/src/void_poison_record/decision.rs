@@ -2,10 +2,10 @@
 
 use super::Diagnosis;
 use crate::cluster::peer_rpc::{self, LONG_PATIENCE, Others};
-use crate::disk::vote_file;
 use crate::poison::crash_report;
 use anyhow::{Context, Result, bail, ensure};
 use gavel_config::Settings;
+use gavel_history::data_directory::vote_file;
 use gavel_io::atomic_file::{Care, replace};
 use gavel_raft::NodeSet;
 use gavel_replication::state::membership;

@@ -1,12 +1,13 @@
 //! Finds out by a replay whether a record is a poison record, and what voiding it means.
 
-use crate::disk::offline::{Replayed, StoredLog};
-use crate::poison::applied_high_water_mark;
 use crate::poison::crash_report::RESTORE_ADVICE;
-use crate::poison::guarded_replay::{self, Poisoned};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_config::Settings;
 use gavel_contract::{Machine, Outbox};
+use gavel_history::data_directory::executor_progress;
+use gavel_history::guarded_replay::{self, Poisoned};
+use gavel_history::log::StoredLog;
+use gavel_history::{History, Replayed};
 use gavel_journal::LogPoint;
 use gavel_pipeline::Given;
 use gavel_session::void_blocks;
@@ -77,7 +78,7 @@ pub(super) struct Located {
 impl Located {
     pub(super) fn of(data: &Path, index: Index) -> Result<Self> {
         let log = StoredLog::open(data)?;
-        let start = log.starts()?.next().unwrap_or(LogPoint::ORIGIN);
+        let start = log.newest_start()?;
         let mut record = None;
         let end = log.read(&start, &mut |it| {
             if it.stamp.index == index {
@@ -94,7 +95,7 @@ impl Located {
 /// Unless that is the first record at which the machine fails. If it is, the process keeps the
 /// memory of one machine.
 pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagnosis> {
-    let Located { log, start, end, record } = Located::of(data, index)?;
+    let Located { start, end, record, .. } = Located::of(data, index)?;
     ensure!(index > start.last.index, "record {index} is in a snapshot, so it was applied");
     let record = record.with_context(|| {
         format!(
@@ -104,10 +105,10 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
         )
     })?;
     let (reached, before) = mpsc::channel();
+    let history = History::of_log(data, &settings.plan)?;
     let settings = settings.clone();
     let replayed = guarded_replay::run(move || {
-        let Replayed { mut machine, .. } =
-            log.replay(&settings, (&start, Some(Index(index.0 - 1))))?;
+        let Replayed { mut machine, .. } = history.state_at(Index(index.0 - 1))?;
         let in_slot = machine.sessions().get(record.command.session.0 as usize);
         let session = match record.command.parse() {
             Ok(Body::Negotiate(logon)) => Some((logon.uuid, logon.key_id)),
@@ -125,7 +126,7 @@ pub fn diagnose(data: &Path, settings: &Settings, index: Index) -> Result<Diagno
     };
     let Ok((venue, session)) = before.try_recv() else { return Err(error) };
     let Poisoned { at, how } = error.downcast()?;
-    if let Some(furthest) = applied_high_water_mark::beyond(data, record.stamp) {
+    if let Some(furthest) = executor_progress::beyond(data, record.stamp) {
         bail!(
             "this node has applied record {index} before, and gone on to record {furthest}, so a \
              void would lose what was acknowledged. Start the build that ran then. {RESTORE_ADVICE}"

@@ -6,9 +6,10 @@
 //! that node, and each member that asks it before it replays -> DIR/voided, DIR/voided-INDEX/
 //! ```
 //!
-//! Why nothing that was acknowledged is lost: only a committed record is voided. Every later log
-//! has it, and no executor gets past it, so no later record was ever answered. The Void record has
-//! a term above all others, so a member that has it wins the election, and the others follow.
+//! Why no other record is lost: only a committed record is voided. Every later log has it, and no
+//! executor of this build gets past it. A member with another build may have, so every void is a
+//! rollback, of which clients are told. The Void record has a term above all others, so a member
+//! that has it wins the election, and the others follow.
 //!
 //! Invariants: the Void record is a function of the log and the decision, so several members may
 //! be told the same decision.

@@ -9,9 +9,9 @@
 
 use super::decision::{Decision, has_later_members};
 use super::diagnosis::Located;
-use crate::disk::vote_file;
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_contract::{LogReader, SegmentNo};
+use gavel_history::data_directory::vote_file;
 use gavel_io::atomic_file::{Care, replace};
 use gavel_io::storage::{TailingReader, segment_file_name};
 use gavel_journal::replace_tail::{NewTail, replace_tail};

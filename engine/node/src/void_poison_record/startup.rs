@@ -15,13 +15,13 @@ use super::decision::{Decision, PeerView};
 use super::diagnosis::{Located, diagnose};
 use super::rewrite_log;
 use crate::cluster::peer_rpc::{LONG_PATIENCE, PATIENCE};
-use crate::disk::offline::StoredLog;
-use crate::disk::vote_file;
 use crate::events::event;
-use crate::poison::applied_high_water_mark;
-use crate::poison::crash_report::{Suspect, void_command};
+use crate::poison::crash_report::void_command;
 use anyhow::{Context, Result, ensure};
 use gavel_config::Settings;
+use gavel_history::data_directory::executor_progress::{self, Suspect};
+use gavel_history::data_directory::vote_file;
+use gavel_history::log::StoredLog;
 use gavel_types::{Index, Stamp};
 use std::path::Path;
 use std::time::Duration;
@@ -140,10 +140,10 @@ fn locate(data: &Path, decision: &Decision, is_done_elsewhere: bool) -> Result<O
     if decision.is_done(data) {
         return Ok(None);
     }
-    let starts = StoredLog::open(data).and_then(|log| log.starts());
-    let Some(snapshot) = starts.ok().and_then(|mut all| all.next()) else { return Ok(None) };
+    let start = StoredLog::open(data).and_then(|log| log.newest_start());
+    let Ok(snapshot) = start else { return Ok(None) };
     let is_in_snapshot = snapshot.last.index >= voided.index;
-    if is_in_snapshot || applied_high_water_mark::beyond(data, voided).is_some() {
+    if is_in_snapshot || executor_progress::beyond(data, voided).is_some() {
         let is_other_log = is_in_snapshot && snapshot.last.term.is_of_other_history(voided.term);
         ensure!(
             !is_done_elsewhere || is_other_log,

@@ -11,8 +11,8 @@ use anyhow::{Context, Result, bail, ensure};
 use gavel_api::model::{
     MoneyTransfer, RowFormat, TRANSFER_TEXT_BYTES_MAX, TRANSFERS_MAX, TransferAnswer, TransferKind,
 };
-use gavel_node::history::Cell::{Flag, Name, Plain};
-use gavel_node::history::{Rows, name_of_csv};
+use gavel_history::export::Cell::{Flag, Name, Plain};
+use gavel_history::export::{Rows, name_of_csv};
 use gavel_text::{
     Layout, Record, Separators, Source, TableReader, is_like_number, is_spreadsheet_error, plain,
     shown, whole,

@@ -36,18 +36,26 @@ pub(crate) struct OpenArgs {
     /// Open nothing else, but end the blocks that voided records have put on sessions.
     #[arg(long, conflicts_with_all = ["symbol", "auction"])]
     sessions: bool,
+    /// First state that the ledger agrees with the custodian, as `gavel ledger reconcile` does.
+    #[arg(long, conflicts_with_all = ["symbol", "sessions"])]
+    reconcile: bool,
     #[command(flatten)]
     change: ChangeArgs,
 }
 
-pub(super) fn run(OpenArgs { symbol, auction, sessions, change }: &OpenArgs) -> Result<Outcome> {
+pub(super) fn run(args: &OpenArgs) -> Result<Outcome> {
+    let OpenArgs { symbol, auction, sessions, reconcile, change } = args;
     let body = json!({ "symbol": symbol, "auction": auction, "sessions": sessions });
     call(&change.connection, |node| {
         // Read first: the opening ends `identity_lost`, but not its cause.
         let is_whole_venue = symbol.is_none() && !sessions;
         let status = if is_whole_venue { node.read("status")? } else { Value::Null };
         let issues = status["findings"].as_array().map_or(&[][..], Vec::as_slice);
-        let blocks = BLOCKS.iter().flat_map(|code| issues.iter().filter(|it| it["code"] == *code));
+        let codes = BLOCKS.iter().filter(|code| !reconcile || **code != "ledger_unreconciled");
+        let blocks = codes.flat_map(|code| issues.iter().filter(|it| it["code"] == *code));
+        if *reconcile {
+            node.change("POST /admin/ledger/reconcile", &json!({}), change, None)?;
+        }
         let mut answer = node.change("POST /admin/venue/open", &body, change, None)?;
         answer["blocks"] = blocks.cloned().collect();
         Ok((answer, opened))

@@ -8,8 +8,8 @@ use crate::ledger::journal::{Journal, Sum};
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
 use gavel_contract::Clock;
+use gavel_history::export::{LedgerExport, date, parse_date};
 use gavel_io::clock::SystemClock;
-use gavel_node::history::{LedgerExport, date, parse_date};
 use gavel_types::TradingDay;
 
 #[derive(Debug, clap::Args)]

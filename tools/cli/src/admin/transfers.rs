@@ -9,7 +9,7 @@ use crate::outcome::Outcome;
 use anyhow::{Context, Result, bail};
 use gavel_api::client::encode;
 use gavel_api::model::{Applied, MoneyTransfer, TRANSFERS_ROUTE, TransferKind, Transfers};
-use gavel_node::history::name_of_csv;
+use gavel_history::export::name_of_csv;
 use gavel_text::{Separators, plain, printable};
 use gavel_types::Account;
 use serde_json::json;

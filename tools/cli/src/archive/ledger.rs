@@ -6,11 +6,11 @@ use crate::outcome::Outcome;
 use anyhow::{Context, Result};
 use gavel_api::model::{BalanceFilter, RowFormat};
 use gavel_book::Book;
-use gavel_node::balance_rows::render;
-use gavel_node::history::{
+use gavel_history::export::balance_rows::render;
+use gavel_history::export::{
     Bookkeeper, LedgerExport, date, parse_date, replay_postings, replay_until,
 };
-use gavel_node::offline::{History, Played};
+use gavel_history::{History, Played};
 use gavel_session::Sessioned;
 use gavel_types::TradingDay;
 use std::path::PathBuf;
@@ -57,7 +57,7 @@ fn open(folders: &[PathBuf], day: Option<&str>) -> Result<(History, Option<Tradi
         parse_date(text)
             .with_context(|| format!("an archive has no day {text:?}: write YYYY-MM-DD or all"))
     });
-    Ok((History::of_archives(folders)?, day.transpose()?))
+    Ok((History::committed(folders)?, day.transpose()?))
 }
 
 fn warn_of_end(played: &Played) {

@@ -4,8 +4,8 @@ use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::{Context, Result, ensure};
 use gavel_api::model::{Export, TradeQuery};
-use gavel_node::history::ArchivedTrades;
-use gavel_node::offline::History;
+use gavel_history::History;
+use gavel_history::export::ArchivedTrades;
 use serde_json::json;
 use std::path::PathBuf;
 
@@ -16,7 +16,7 @@ pub(crate) fn run(
     (export, query): (Export, TradeQuery),
     field: Option<&str>,
 ) -> Result<Outcome> {
-    let history = History::of_archives(folders)?;
+    let history = History::committed(folders)?;
     let is_partial = query.is_partial;
     let spool = tempfile::tempfile().context("cannot make a temporary file: set TMPDIR")?;
     let trades = progress::during("replaying", || {

@@ -5,7 +5,8 @@ use crate::journal::time;
 use crate::outcome::Outcome;
 use crate::progress;
 use anyhow::Result;
-use gavel_node::offline::{Expected, StoredArchive, Verified, head_text};
+use gavel_history::History;
+use gavel_history::archive::{Expected, StoredArchive, Verified, head_text};
 use gavel_pipeline::archive::Header;
 use gavel_text::printable;
 use indicatif::HumanBytes;
@@ -47,7 +48,7 @@ pub(super) fn run(args: &VerifyArgs) -> Result<Outcome> {
     let mut found = progress::during("verifying", || archive.verify(&expected))?;
     let mut compared = None;
     if args.replay && found.problem_count == 0 {
-        match progress::during("replaying", || archive.prove()) {
+        match progress::during("replaying", || History::open(&[dir.into()], None)?.prove()) {
             Ok(snapshots) => compared = Some(snapshots),
             Err(error) => (found.problems, found.problem_count) = (vec![format!("{error:#}")], 1),
         }

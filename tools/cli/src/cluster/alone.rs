@@ -4,25 +4,27 @@
 //! node's directory.
 //! Invariants: typing the name confirms that every other node is stopped (SAFETY 16), so it has no
 //! default. It does not count while other nodes are seen to serve.
-//! Not here: recording the decision (gavel-node, `alone`).
+//! Not here: recording the decision (gavel-history).
 
 use crate::opening::Opening;
 use crate::outcome::Outcome;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_command::order_port_probe::serving_primary;
-use gavel_contract::{Clock, Now};
+use gavel_contract::Clock;
+use gavel_history::data_directory::{node_kind, vote_file};
+use gavel_history::recovery::Founders;
+use gavel_history::recovery::survivor::{Question, go_on, last_record, next_step, question};
 use gavel_io::clock::SystemClock;
-use gavel_node::force_single_node::{self, Question, last_record, next_step, question};
+use gavel_node::control::why_stale;
 use gavel_node::site_switch_checks::Survivor;
-use gavel_node::{backup, closed_venue_marker};
 use gavel_types::{Nanos, Stamp};
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
 
-/// Arguments of `gavel cluster alone`.
+/// Arguments of `gavel cluster alone` and `switch-site`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct AloneArgs {
     /// Data directory of the surviving node. All nodes must be stopped.
@@ -36,37 +38,17 @@ pub(crate) struct AloneArgs {
     /// Print one line of JSON.
     #[arg(long)]
     pub json: bool,
-}
-
-/// Arguments of `gavel cluster switch-site`.
-#[derive(Clone, Debug, clap::Args)]
-pub(crate) struct SwitchSiteArgs {
-    #[command(flatten)]
-    member: AloneArgs,
     /// Only say what the member has and lacks. Its node may be running.
     #[arg(long)]
     dry_run: bool,
-}
-
-/// Runs `gavel cluster alone`.
-pub(super) fn run(member: &AloneArgs) -> Result<Outcome> {
-    leave(member, false, force_single_node::decide)
-}
-
-/// Runs `gavel cluster switch-site`.
-pub(super) fn switch_site(args: &SwitchSiteArgs) -> Result<Outcome> {
-    leave(&args.member, args.dry_run, force_single_node::switch_site)
 }
 
 /// Names the member's last record, asks for the cluster's name, and makes the member the venue.
 ///
 /// # Errors
 /// If the name is wrong, or the node may not leave.
-fn leave(
-    member: &AloneArgs,
-    dry_run: bool,
-    decide: impl FnOnce(&Path, &str, Now) -> Result<(), String>,
-) -> Result<Outcome> {
+pub(super) fn run(member: &AloneArgs, founders: Founders) -> Result<Outcome> {
+    let dry_run = member.dry_run;
     let asked = question(&member.dir).map_err(|why| anyhow!(why))?;
     let last = last_record(&member.dir).map_err(|why| anyhow!(why))?;
     let index = last.index.0;
@@ -80,14 +62,14 @@ fn leave(
     let survivor = Survivor::read(&member.dir);
     let archived = survivor.as_ref().and_then(Survivor::last_archived);
     let mut lacks = describe_loss(last, archived, SystemClock::new().now().utc);
-    if dry_run && let Some(why) = backup::why_stale(&member.dir) {
+    if dry_run && let Some(why) = why_stale(&member.dir) {
         lacks = format!("{lacks} {why}");
     }
     match member.json {
         true => eprintln!("{has}\n{lacks}"),
         false => println!("{has}\n{lacks}"),
     }
-    if force_single_node::is_superseded(&member.dir) {
+    if vote_file::is_superseded(&member.dir) {
         eprintln!(
             "gavel: WARNING: a newer history has replaced this member's. Going on with this \
              member undoes all that happened in the newer one."
@@ -95,11 +77,15 @@ fn leave(
     }
     let typed =
         (!dry_run).then(|| member.name.clone().map_or_else(|| ask(&asked), Ok)).transpose()?;
-    let has_market = !force_single_node::is_directory_node(&member.dir);
+    let has_market = !node_kind::is_hosted(&member.dir);
     let obstacle = survivor.as_ref().and_then(obstacle);
     match (typed, &obstacle) {
         (Some(_), Some(why)) => bail!("{why}. Nothing is changed"),
-        (Some(typed), None) => take_over(member, &typed, decide)?,
+        (Some(typed), None) => {
+            let now = SystemClock::new().now();
+            go_on(&member.dir, &typed, member.opening.is_closed(), founders, now)
+                .map_err(|why| anyhow!(why))?;
+        }
         (None, Some(why)) => eprintln!("gavel: WARNING: the switch would be refused: {why}."),
         (None, None) => {}
     }
@@ -118,20 +104,6 @@ fn leave(
         }
     }
     Ok(Outcome::Success)
-}
-
-fn take_over(
-    member: &AloneArgs,
-    typed: &str,
-    decide: impl FnOnce(&Path, &str, Now) -> Result<(), String>,
-) -> Result<()> {
-    // A refused command must leave no marker, which would close the venue at a later start.
-    force_single_node::check(&member.dir, typed).map_err(|why| anyhow!(why))?;
-    // The marker comes first, so that no crash leaves a venue that opens against the operator's
-    // will.
-    closed_venue_marker::set(&member.dir, member.opening.is_closed())
-        .with_context(|| member.dir.display().to_string())?;
-    decide(&member.dir, typed, SystemClock::new().now()).map_err(|why| anyhow!(why))
 }
 
 /// An observation that contradicts the statement that all other nodes are stopped, and its remedy.

@@ -38,7 +38,8 @@ pub(super) fn members(dir: &Path) -> Result<Vec<PathBuf>> {
          section, on the host where it runs",
         dir.display()
     );
-    let names = found.iter().filter_map(|dir| gavel_node::force_single_node::question(dir).ok());
+    let names =
+        found.iter().filter_map(|dir| gavel_history::recovery::survivor::question(dir).ok());
     let names: std::collections::BTreeSet<_> = names.map(|it| it.cluster).collect();
     ensure!(
         names.len() <= 1,

@@ -12,6 +12,7 @@ use crate::admin::{self, cluster::ClusterAdminVerb};
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
 use gavel_drills::up::{self, UpArgs};
+use gavel_history::recovery::Founders;
 use std::path::PathBuf;
 
 /// Subcommands of `gavel cluster`.
@@ -29,7 +30,7 @@ pub(crate) enum ClusterVerb {
     /// Turn a member into a single node after all others are permanently lost.
     Alone(alone::AloneArgs),
     /// Make a member at a second site the venue, after the first site is lost.
-    SwitchSite(alone::SwitchSiteArgs),
+    SwitchSite(alone::AloneArgs),
     /// Generate the key that a cluster's nodes share.
     Key {
         /// The file to create.
@@ -47,8 +48,8 @@ pub(crate) fn run(verb: &ClusterVerb) -> Result<Outcome> {
         ClusterVerb::Status(args) => control::status(args),
         ClusterVerb::Admin(verb) => admin::cluster::run(verb),
         ClusterVerb::Members(verb) => members::run(verb),
-        ClusterVerb::Alone(args) => alone::run(args),
-        ClusterVerb::SwitchSite(args) => alone::switch_site(args),
+        ClusterVerb::Alone(args) => alone::run(args, Founders::ConfiguredPeers),
+        ClusterVerb::SwitchSite(args) => alone::run(args, Founders::ThisNode),
         ClusterVerb::Key { file } => {
             gavel_io::ed25519_auth::make_cluster_key(file)
                 .with_context(|| format!("{} cannot be made", file.display()))?;

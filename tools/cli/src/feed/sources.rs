@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use gavel_book::Book;
 use gavel_client::feed::{FeedError, FeedEvent, Subscriber};
 use gavel_contract::{Machine, Outbox, Plan};
-use gavel_node::offline::{History, Played, Player, Replayed, Span};
+use gavel_history::{History, Played, Player, Replayed, Span};
 use gavel_session::Sessioned;
 use gavel_types::{
     Account, FEED_MESSAGE_BYTES_MAX, FeedChannel, FeedMessage, FeedSession, LogRecord, Report,
@@ -133,7 +133,7 @@ pub(super) fn history(folder: &Path, args: &ReadArgs, output: &mut Output<'_>) -
         is_past: false,
         untold: None,
     };
-    let played = History::open(folder, None)?.replay(span, &mut player)?;
+    let played = History::open(&[folder.into()], None)?.replay(span, &mut player)?;
     ensure!(player.session.is_some(), "{}", player.why_no_session(span, &played));
     let last = played.end.machine.feed();
     if day.is_some() && player.wants(last.session) && !played.is_over {

@@ -5,11 +5,11 @@ use crate::journal;
 use gavel_client::feed::{
     Body, CROSS_NUMBERS, Instrument, Message, ProductBody, ProductMessage, Trade,
 };
-use gavel_node::history::Amount;
 use gavel_text::printable;
 use gavel_types::{
     CrossType, FeedChannel, ImbalanceSide, Nanos, Price, Qty, Side, SystemEventCode, TradingState,
 };
+use gavel_venue::Amount;
 
 /// Formats a line: time, instrument, message. On ITCH the time is the time of day in `feed.zone`.
 pub(super) fn line(

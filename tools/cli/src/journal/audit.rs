@@ -10,7 +10,7 @@ use anyhow::Result;
 use gavel_api::model::VenueAuditEntry;
 use gavel_book::Book;
 use gavel_contract::{Discard, Machine, Plan, SymbolSpec};
-use gavel_node::offline::{Player, Span};
+use gavel_history::{Player, Span};
 use gavel_session::Sessioned;
 use gavel_text::printable;
 use gavel_types::LogRecord;

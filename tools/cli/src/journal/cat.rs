@@ -10,7 +10,9 @@ use super::survey::{Survey, is_behind};
 use super::{CatArgs, words};
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
-use gavel_node::offline::{Moment, Span, StoredArchive, StoredLog};
+use gavel_history::archive::StoredArchive;
+use gavel_history::log::StoredLog;
+use gavel_history::{Moment, Span};
 use gavel_types::{Index, LogRecord, SessionSlot};
 use std::io::{BufWriter, ErrorKind, StdoutLock, Write};
 

@@ -3,15 +3,12 @@
 use super::DigestArgs;
 use crate::outcome::Outcome;
 use anyhow::Result;
-use gavel_node::offline;
-use gavel_node::state_digest::digest;
+use gavel_history::data_directory::stored_config;
+use gavel_history::state_digest::digest;
 
 pub(super) fn run(args: &DigestArgs) -> Result<Outcome> {
-    let (_, settings) = offline::configuration(&args.dir, args.config.as_deref())?;
-    let bar = crate::progress::count("records");
-    let digest = digest(&args.dir, &settings, || bar.inc(1));
-    bar.finish_and_clear();
-    let digest = digest?;
+    let (_, settings) = stored_config::configuration(&args.dir, args.config.as_deref())?;
+    let digest = crate::progress::during("replaying", || digest(&args.dir, &settings))?;
     if args.json {
         println!("{}", serde_json::to_string(&digest)?);
         return Ok(Outcome::Success);

@@ -27,8 +27,11 @@ mod words;
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
 use gavel_config::Settings;
-use gavel_node::offline::{self, History, StoredLog};
-pub(crate) use gavel_node::state_digest::show;
+use gavel_history::History;
+use gavel_history::archive::StoredArchive;
+use gavel_history::data_directory::stored_config;
+use gavel_history::log::StoredLog;
+pub(crate) use gavel_history::state_digest::show;
 use std::path::{Path, PathBuf};
 pub(crate) use words::time;
 
@@ -101,8 +104,9 @@ pub(crate) struct Source {
     /// The data directory of a node, running or not, or an archive's folder [default: ./gavel-data,
     /// else /var/lib/gavel].
     dir: Option<PathBuf>,
-    /// A further archive of the venue, to be read together with the first. It may be repeated.
-    #[arg(long, value_name = "DIR", requires = "dir", conflicts_with = "config")]
+    /// A further archive or data directory of the venue, to be read together with the first. It may
+    /// be repeated.
+    #[arg(long, value_name = "DIR", requires = "dir")]
     archive: Vec<PathBuf>,
     /// The node's configuration, if the data directory keeps none.
     #[arg(long, value_name = "FILE")]
@@ -120,19 +124,17 @@ impl Source {
     }
 
     fn history(&self) -> Result<History> {
-        if !self.archive.is_empty() {
-            return History::of_archives(&[self.dir.as_slice(), &self.archive].concat());
-        }
-        if let Some(archive) = gavel_node::offline::StoredArchive::inside(self.dir()?) {
+        let dir = self.dir()?;
+        if let Some(archive) = StoredArchive::inside(dir).filter(|_| self.archive.is_empty()) {
             let archive = archive.display();
             eprintln!("gavel: this reads the log. For older records, name the archive: {archive}");
         }
-        History::open(self.dir()?, self.config.as_deref())
+        History::open(&[&[dir.into()], &self.archive[..]].concat(), self.config.as_deref())
     }
 
     fn open(&self) -> Result<(StoredLog, Settings)> {
         let dir = self.dir()?;
-        Ok((StoredLog::open(dir)?, offline::configuration(dir, self.config.as_deref())?.1))
+        Ok((StoredLog::open(dir)?, stored_config::configuration(dir, self.config.as_deref())?.1))
     }
 }
 

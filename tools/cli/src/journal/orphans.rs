@@ -10,12 +10,14 @@ use super::{Source, words};
 use crate::outcome::Outcome;
 use anyhow::Result;
 use gavel_config::Settings;
-use gavel_journal::LogPoint;
-use gavel_node::offline::{StoredLog, read_orphans};
+use gavel_history::History;
+use gavel_history::data_directory::truncated_records;
+use gavel_history::log::StoredLog;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_types::{Command, Index, LogRecord, SeqNo, SessionSlot, SymbolId};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::path::Path;
 
 struct Orphan {
     record: LogRecord,
@@ -32,11 +34,11 @@ pub(super) fn run(source: &Source) -> Result<Outcome> {
     let (log, settings) = source.open()?;
     let mut orphans = BTreeMap::new();
     let mut is_whole = true;
-    for (path, records) in read_orphans(source.dir()?)? {
+    for (path, records) in truncated_records::read(source.dir()?)? {
         match records {
             // A record that was archived twice has the same term and index.
             Ok(records) => orphans.extend(
-                requests(&log, &settings, &records)
+                requests(source.dir()?, &settings, &records)
                     .into_iter()
                     .map(|it| ((it.record.stamp.term, it.record.stamp.index), it)),
             ),
@@ -62,14 +64,11 @@ pub(super) fn run(source: &Source) -> Result<Outcome> {
 }
 
 /// The clients' requests among the records of one file in `orphans/`.
-fn requests(log: &StoredLog, settings: &Settings, records: &[LogRecord]) -> Vec<Orphan> {
+fn requests(data: &Path, settings: &Settings, records: &[LogRecord]) -> Vec<Orphan> {
     let Some(first) = records.first() else { return Vec::new() };
     let before = Index(first.stamp.index.0.saturating_sub(1));
     // Session slots are reused, so the owners come from the state just before the archived records.
-    let replayed = log.starts().ok().and_then(|mut starts| {
-        let start: LogPoint = starts.find(|start| start.last.index <= before)?;
-        log.replay(settings, (&start, Some(before))).ok()
-    });
+    let replayed = History::of_log(data, &settings.plan).and_then(|it| it.state_at(before)).ok();
     let owner = |slot: SessionSlot| {
         let session = replayed.as_ref()?.machine.sessions().get(slot.0 as usize)?;
         session.is_negotiated().then(|| (session.uuid.to_string(), session.key_id))

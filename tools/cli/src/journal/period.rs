@@ -2,7 +2,7 @@
 
 use super::words;
 use anyhow::{Result, ensure};
-use gavel_node::offline::{Moment, Played, Span};
+use gavel_history::{Moment, Played, Span};
 use gavel_types::{Index, Nanos};
 
 const SECOND_NS: u64 = 1_000_000_000;

@@ -10,14 +10,14 @@ use crate::{ladder, progress};
 use anyhow::{Context, Result, bail, ensure};
 use gavel_book::{Book, LiveOrder};
 use gavel_contract::{Plan, SymbolState, VenueMachine};
-use gavel_node::history::{Amount, FixOrders};
-use gavel_node::offline::{History, Moment, Played, Replayed, Span};
+use gavel_history::export::FixOrders;
+use gavel_history::{History, Moment, Played, Replayed, Span};
 use gavel_pipeline::archive::Gap;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_text::printable;
 use gavel_types::{MdLevel, Price, Qty, Side, SymbolId};
-use gavel_venue::VenueState;
+use gavel_venue::{Amount, VenueState};
 use serde_json::{Value, json};
 
 /// Options of `gavel data state`.

@@ -9,14 +9,14 @@ use super::Which;
 use crate::progress;
 use anyhow::{Result, anyhow, ensure};
 use gavel_contract::{LogReader, SegmentInfo, SegmentNo};
+use gavel_history::data_directory::vote_file;
+use gavel_history::log::{read_records, usual_bytes};
 use gavel_io::file_store::DataFiles;
 use gavel_io::storage::SegmentReader;
 use gavel_io::zstd_codec::Zstd;
 use gavel_journal::format::{BlockKind, DurableMark};
 use gavel_journal::inspect::{self, BlockSeen, RecordsSeen};
 use gavel_journal::recovery::{self, LogPoint, Recovered, Refusal};
-use gavel_node::force_single_node;
-use gavel_node::offline::{read_records, usual_bytes};
 use gavel_pipeline::snapshot;
 use gavel_types::Index;
 use std::path::PathBuf;
@@ -85,8 +85,7 @@ impl Survey {
             SnapshotSeen { index, point }
         });
         let snapshots = snapshots.collect();
-        let vote =
-            force_single_node::vouched(&dir).map_err(|why| anyhow!(why))?.map(|vote| vote.mark);
+        let vote = vote_file::vouched(&dir).map_err(|why| anyhow!(why))?.map(|vote| vote.mark);
         let mut truncations = Vec::new();
         if vote.is_some() {
             inspect::blocks(&mut SegmentReader::new(&dir), &mut |seen, _| {

@@ -16,10 +16,10 @@ use gavel_book::Book;
 use gavel_contract::{FileName, ForEach, Machine, Plan, VenueMachine};
 use gavel_fix::drop_copy::Stored;
 use gavel_fix::{Identified, Identity, number_of};
+use gavel_history::export::{FixOrders, report_files};
+use gavel_history::{Moment, Player, Replayed};
 use gavel_io::file_store::DataFiles;
 use gavel_io::zstd_codec::Zstd;
-use gavel_node::history::{FixOrders, report_files};
-use gavel_node::offline::{History, Moment, Player, Replayed};
 use gavel_pipeline::trades::SymbolNames;
 use gavel_pipeline::{decode_receive_time, scan_reports};
 use gavel_session::Sessioned;
@@ -90,7 +90,7 @@ pub(crate) fn run(args: &TraceArgs) -> Result<Outcome> {
         args,
         numbers: (number, number_of(args.order_id.as_bytes()).0),
         fix: FixOrders::new(&history),
-        has_reports: matches!(history, History::Log(..)) && span.after == Moment::BEGINNING,
+        has_reports: history.data_directory().is_some() && span.after == Moment::BEGINNING,
         names: SymbolNames::default(),
         followed: BTreeSet::new(),
         steps: vec![],

@@ -5,9 +5,9 @@
 //! Limits: memory holds three sums for each balance, and no posting.
 
 use anyhow::{Context, Result};
-use gavel_node::history::Amount;
 use gavel_text::printable;
 use gavel_types::{Account, Money, Name};
+use gavel_venue::Amount;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufWriter, Stdout, Write, stdout};
 

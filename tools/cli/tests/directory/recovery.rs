@@ -51,7 +51,8 @@ fn keys_and_revisions_come_back_from_a_backup_and_from_the_last_survivor() {
     let mut node = command.args(["--data", "node-1", "--listen", "127.0.0.1:0"]).spawn().unwrap();
     until("it has written a vote", || {
         let own = dir.path().join("node-1");
-        (own.join("vote").exists() && !gavel_node::force_single_node::is_member(&own)).then_some(())
+        (own.join("vote").exists() && !gavel_history::data_directory::vote_file::is_member(&own))
+            .then_some(())
     });
     node.kill().and_then(|()| node.wait()).unwrap();
     std::fs::rename(dir.path().join("node-1"), survivor.path().join("node-1")).unwrap();

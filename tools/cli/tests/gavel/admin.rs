@@ -306,7 +306,7 @@ fn commands_that_need_a_stopped_member_are_refused_and_its_survivor_backs_up_wit
         let _ = std::fs::remove_dir_all(venue.path("sound"));
         venue.attempt("backup nodes/node-1 sound").0 == 0
     });
-    let noted = gavel_node::backup::last_made(&venue.path("nodes/node-1"));
+    let noted = gavel_history::backup::last_made(&venue.path("nodes/node-1"));
     cluster.kill(addrs[2]).unwrap();
     for (line, part) in [
         ("transfer nodes --to 3", "node 3 cannot lead: it does not answer"),
@@ -323,7 +323,7 @@ fn commands_that_need_a_stopped_member_are_refused_and_its_survivor_backs_up_wit
     crate::venue::wait("node 1 is alone", || venue.attempt("cluster status nodes/node-1").0 == 1);
     assert!(venue.json(1, "backup nodes/node-1 cut-off")["stale"].is_string());
     venue.json(0, "backup nodes/node-1 accepted --allow-stale");
-    assert_eq!(gavel_node::backup::last_made(&venue.path("nodes/node-1")), noted);
+    assert_eq!(gavel_history::backup::last_made(&venue.path("nodes/node-1")), noted);
     venue.refuses(2, "cluster promote nodes/node-1 2", "does not lead");
 }
 
@@ -334,7 +334,7 @@ fn orders_that_a_replaced_primary_cut_off_are_listed_with_their_session() {
     let venue = crate::venue::Venue::new();
     let node = venue.node("data");
     crate::venue::trade(node.addr(), "buy 7 @ 5");
-    let log = gavel_node::offline::StoredLog::open(&venue.path("data")).unwrap();
+    let log = gavel_history::log::StoredLog::open(&venue.path("data")).unwrap();
     let mut records = Vec::new();
     log.read(&log.oldest_start().unwrap(), &mut |record| records.push(*record)).unwrap();
     let mut kept =

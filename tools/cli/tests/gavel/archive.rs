@@ -13,6 +13,9 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+/// `gavel trade` logs three records for each line.
+const LINES_FOR_1000_RECORDS: usize = 350;
+
 pub(crate) fn venue(archive: &str) -> Venue {
     let venue = Venue::new();
     let folder = venue.path("archive");
@@ -435,7 +438,7 @@ fn a_cluster_archives_snapshots_with_verification_and_without() {
         let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
         let keys = format!("verify_s = {verify_s}\n");
         let nodes = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, &keys).unwrap();
-        trade(leader(&nodes), &"sell 1 @ 99 ioc\n".repeat(1_100));
+        trade(leader(&nodes), &"sell 1 @ 99 ioc\n".repeat(LINES_FOR_1000_RECORDS));
         wait("a snapshot is archived", || {
             let listed = venue.attempt("data archive ls archive").1;
             let mut rows = listed["rows"].as_array().into_iter().flatten();
@@ -608,7 +611,10 @@ fn venue_with_a_snapshot() -> (Venue, [String; 2]) {
     let hours = "--ends 00:00:01 --dated-by-end true --weekdays mon,tue,wed,thu,fri,sat,sun";
     venue.json(0, &format!("venue calendar set c {hours} --admin data"));
     venue.json(0, "venue instrument change ACME --calendar c --admin data");
-    trade(node.addr(), &format!("sell 1 @ 5\nbuy 1 @ 5\n{}", "sell 1 @ 9 ioc\n".repeat(1_000)));
+    trade(
+        node.addr(),
+        &format!("sell 1 @ 5\nbuy 1 @ 5\n{}", "sell 1 @ 9 ioc\n".repeat(LINES_FOR_1000_RECORDS)),
+    );
     let day = columns(&text(&venue, "venue trades --day all --admin data"), "day").remove(0);
     venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
     wait("it is archived", || text(&venue, "data archive ls archive").contains("snapshot of"));
@@ -630,7 +636,7 @@ fn pruning_keeps_a_date_from_its_start_in_the_earliest_time_zone() {
     let date = gavel_venue::instant(gavel_types::Nanos(there_s * 1_000_000_000));
     let venue = venue("snapshot_records = 1000\n");
     let mut node = venue.node("data");
-    trade(node.addr(), &"sell 1 @ 9 ioc\n".repeat(1_000));
+    trade(node.addr(), &"sell 1 @ 9 ioc\n".repeat(LINES_FOR_1000_RECORDS));
     venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
     wait("it is archived", || text(&venue, "data archive ls archive").contains("snapshot of"));
     node.stop().unwrap();

@@ -187,7 +187,7 @@ fn a_restore_trusts_no_identity_of_a_node_that_has_never_had_a_record() {
 }
 
 #[test]
-fn a_restore_replays_only_the_last_week_of_an_archive() {
+fn a_restore_replays_the_last_day_of_an_archive_and_the_fills_that_a_session_has_missed() {
     let venue = archive::venue("snapshot_hours = 1\n");
     let Some(program) = shifted(&venue) else { return };
     let config = Some(venue.path("venue.toml"));
@@ -202,7 +202,12 @@ fn a_restore_replays_only_the_last_week_of_an_archive() {
             node.restart().and_then(|()| node.wait_ready()).unwrap();
         }
         let before = snapshots();
-        cross(&node, day);
+        if day == 12 {
+            trade(node.addr(), "buy 1 @ 12 gtc");
+            trade(node.addr(), "sell 1 @ 12");
+        } else {
+            cross(&node, day);
+        }
         venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
         wait("the snapshot is archived", || day == 10 || snapshots() > before);
         let process = node.process();
@@ -216,7 +221,7 @@ fn a_restore_replays_only_the_last_week_of_an_archive() {
     let trades = |until: &str| {
         venue.json(0, &format!("data restore archive --dry-run{until}"))["kept"]["trades"].clone()
     };
-    assert_eq!([trades(""), trades(&format!(" --until {}", ends[2]))], [2, 3]);
+    assert_eq!([trades(""), trades(&format!(" --until {}", ends[2]))], [1, 3]);
     let forward = venue.json(0, "data restore backup --archive archive --dry-run");
     assert_eq!((&forward["kept"]["trades"], &forward["warnings"]), (&json!(3), &json!([])));
 }

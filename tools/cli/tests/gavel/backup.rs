@@ -57,7 +57,7 @@ fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_los
     });
     buy(&mut client, 3);
     node.kill().unwrap();
-    assert!(gavel_node::backup::last_made(node.data()).is_some());
+    assert!(gavel_history::backup::last_made(node.data()).is_some());
     let source = venue.json(0, &format!("replay-log data --until {}", made["index"]));
     assert_eq!(made["digest"], source["node_digest"]);
 

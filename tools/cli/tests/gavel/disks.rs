@@ -208,7 +208,7 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
 
     let old = data(&nodes, addrs[0]);
     wait("the vote has it", &mut || {
-        gavel_node::force_single_node::is_superseded(&old).then_some(())
+        gavel_history::data_directory::vote_file::is_superseded(&old).then_some(())
     });
     nodes.kill(addrs[0]).unwrap();
     let (code, made) = crate::gavel_json(dir, &["data", "backup", "nodes/node-1", "backup"]);

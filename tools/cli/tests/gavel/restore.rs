@@ -232,6 +232,25 @@ fn the_archives_from_before_and_after_a_rollback_together_export_what_stands() {
 }
 
 #[test]
+fn an_export_takes_from_a_log_what_the_archive_lacks_and_the_reverse() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), A_TRADE);
+    node.stop().unwrap();
+    let archived = state(&venue, "archive")["index"].as_u64().unwrap();
+    fs::rename(venue.path("archive"), venue.path("old")).unwrap();
+    restart(&mut node);
+    trade(node.addr(), &A_TRADE.replace('5', "6"));
+    node.stop().unwrap();
+    damage(&venue.path("data"), archived - 1, IN_RECORDS);
+    venue.refuses(2, "data state data", "gavel data journal verify");
+    venue.json(0, "data restore old trial");
+    venue.refuses(2, "venue trades --archive old --archive trial", "rehearsal");
+    let trades = text(&venue, "venue trades --archive old --archive data");
+    assert_eq!(archive::columns(&trades, "price"), ["5", "6"]);
+}
+
+#[test]
 fn a_restore_warns_of_a_log_that_has_lost_its_end() {
     let venue = Venue::new();
     let mut node = venue.node("data");

@@ -7,9 +7,9 @@ use crate::rule::{leader, status};
 use crate::venue::{GAVEL, Venue, trade, trade_with, wait};
 use crate::{archive, gavel, ledger};
 use gavel_command::session::joined;
+use gavel_history::data_directory::vote_file::is_superseded;
 use gavel_lab::cluster::PrivateCluster;
 use gavel_lab::gateways::PrivateGateways;
-use gavel_node::force_single_node::is_superseded;
 use std::fs;
 use std::process::Command;
 

@@ -14,11 +14,12 @@ use crate::up::feed::{await_session, configuration};
 use anyhow::{Context, Result, ensure};
 use gavel_client::feed::{Books, FeedConfig, FeedCounts, FeedEvent, Subscriber};
 use gavel_contract::{ForEachMessage, Machine};
-use gavel_node::offline::{History, Player, Span};
+use gavel_history::{History, Player, Span};
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{FeedChannel, FeedMessage, LogRecord, Random, Side, SymbolId};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -107,7 +108,7 @@ fn drill(args: &FeedArgs) -> Result<FeedReport> {
     let heard: Vec<Heard> = heard.collect::<Result<_>>()?;
     runner.cluster.stop()?;
     let mut log = Log::default();
-    History::open(runner.cluster.data(primary).context("no such node")?, None)?
+    History::open(&[runner.cluster.data(primary).context("no such node")?.into()], None)?
         .replay(Span::ALL, &mut log)?;
     let is_bad = |(number, bytes): &&(u64, Vec<u8>)| log.0.get(*number as usize - 1) != Some(bytes);
     Ok(FeedReport {

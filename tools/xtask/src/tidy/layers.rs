@@ -38,10 +38,12 @@ impl Layer {
 const PIPELINE: &str =
     "types contract link wire raft simd delta book directory journal replication session";
 const NODE: &str = "types contract link wire raft simd book directory journal replication \
-     session pipeline text config io tls api admin venue fix tuning";
+     session pipeline text config io tls api admin venue fix history tuning";
+const HISTORY: &str = "types contract link wire raft book directory journal replication session \
+     pipeline text config io tls api venue fix";
 /// `gavel` is also the node, the gateway and the laboratory. See [`ENTRY_POINTS`].
 const CLI: &str = "types contract book journal session pipeline text config io api venue fix \
-     node directory-server tuning client directory-client fix-gateway \
+     history node directory-server tuning client directory-client fix-gateway \
      command lab drills load";
 /// The crates that test or measure a venue, by their names in code.
 const LABORATORY: &[&str] = &["gavel_lab", "gavel_drills", "gavel_load"];
@@ -79,6 +81,7 @@ const ROOMS: &[Room] = &[
     room("engine/admin", Layer::Rim, "text api"),
     room("engine/venue", Layer::Rim, "types contract book session text config api"),
     room("engine/fix", Layer::Rim, "types wire"),
+    room("engine/history", Layer::Node, HISTORY),
     room("engine/node", Layer::Node, NODE),
     room("engine/directory-server", Layer::Node, "contract directory pipeline config io api node"),
     room("tuning", Layer::Node, "types contract text config io"),

@@ -12,7 +12,8 @@ use crate::source::Token;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The crates in which modules must not import each other in a circle.
-const WITHOUT_CIRCLES: &[&str] = &["engine/node/src/", "engine/admin/src/", "engine/api/src/"];
+const WITHOUT_CIRCLES: &[&str] =
+    &["engine/node/src/", "engine/history/src/", "engine/admin/src/", "engine/api/src/"];
 
 const BOOK: &str = "engine/book/src/";
 

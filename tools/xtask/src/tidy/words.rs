@@ -79,10 +79,7 @@ const SLEEPERS: &[(&str, &str)] = &[
         "polls a file and the peers for an operator's decision",
     ),
     ("engine/node/src/control/await_completion.rs", "polls the status of another process"),
-    (
-        "engine/node/src/disk/backup/source_node_staleness_check.rs",
-        "polls the status of another process",
-    ),
+    ("engine/node/src/control/staleness.rs", "polls the status of another process"),
     ("engine/node/src/run/", "idle strategies, and the period of a lease's renewal"),
     ("engine/node/tests/system/admin/mod.rs", "the pause between two polls of the admin API"),
     ("engine/node/tests/system/support/mod.rs", "the pause between two polls of a real node"),

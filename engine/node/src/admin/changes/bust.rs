@@ -7,19 +7,20 @@
 
 use super::bust_reference_prices::Centres;
 use crate::admin::service::Service;
-use crate::history::resolve_trade_request::lacks;
-use crate::history::trade_store_scan::Missing;
-use crate::history::{Amount, date};
-use crate::venue::bust_window::{BustDays, without_earlier_days};
+use crate::venue::bust_window::without_earlier_days;
 use gavel_admin::Caller;
 use gavel_api::model::{Applied, Consistency};
 use gavel_api::{Problem, lock};
 use gavel_book::Book;
 use gavel_contract::Clock;
+use gavel_history::export::date;
+use gavel_history::export::resolve_trade_request::lacks;
+use gavel_history::export::trade_store_scan::Missing;
 use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::{ChangeRefusal, Draft};
 use gavel_types::{Feature, Nanos, SteeringResult, TrdMatchId};
+use gavel_venue::{Amount, BustDays};
 
 impl Service {
     pub(in crate::admin) fn bust(

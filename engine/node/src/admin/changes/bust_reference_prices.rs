@@ -5,8 +5,8 @@
 //! older price comes back. It uses no price from before trades that the store lacks.
 //! Limits: [`CHUNKS_MAX`].
 
-use crate::history::trade_store_scan::Store;
 use gavel_book::Book;
+use gavel_history::export::trade_store_scan::Store;
 use gavel_pipeline::trades::{Cursor, Filter, Trade};
 use gavel_session::reference_data::Draft;
 use gavel_types::{Centre, Price, Reprice, SymbolId, TradingDay, TrdMatchId};

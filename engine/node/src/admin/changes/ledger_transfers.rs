@@ -5,7 +5,6 @@
 
 use super::transfer_answers::{answer, summary};
 use crate::admin::service::Service;
-use crate::history::under_text_id;
 use crate::venue::SentTransfer;
 use gavel_admin::Caller;
 use gavel_admin::access_control::Role;
@@ -15,6 +14,7 @@ use gavel_api::model::{
     Transfers,
 };
 use gavel_contract::TransferOutcome;
+use gavel_history::export::under_text_id;
 use gavel_types::{
     Account, Index, Money, Name, Nanos, Stamp, Term, Transfer, TransferKind, TransferResult,
 };

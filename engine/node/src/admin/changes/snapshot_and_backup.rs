@@ -1,10 +1,10 @@
 //! Snapshots and backups on request.
 
 use crate::admin::service::Service;
-use crate::disk::backup;
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, OPERATION_TIMEOUT, wait};
 use gavel_api::model::Applied;
 use gavel_api::{Problem, unix_seconds};
+use gavel_history::backup;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Instant, SystemTime};
 
@@ -46,7 +46,7 @@ impl Service {
                 "Set admin.backup_dir and reload the configuration.",
             )
         })?;
-        if let Some(why) = backup::why_stale(&self.start.settings.data_dir) {
+        if let Some(why) = crate::control::why_stale(&self.start.settings.data_dir) {
             let detail =
                 format!("{why} Back up another member, or use `gavel data backup --allow-stale`.");
             return Err(Problem::conflict("not_current", detail));
@@ -56,7 +56,7 @@ impl Service {
         if !dry_run {
             // Lower the priority of this thread, which ends with the backup. Failure is harmless.
             let _ = gavel_io::cpu::step_back();
-            let manifest = backup::create(&self.start.settings.data_dir, &path)
+            let manifest = backup::create(&self.start.settings.data_dir, None, &path, None)
                 .map_err(|error| Problem::conflict("backup_failed", format!("{error:#}")))?;
             if let Some(why) = &manifest.stale {
                 let detail = format!("The backup in {} is not whole. {why}", path.display());

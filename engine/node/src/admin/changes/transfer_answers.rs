@@ -1,8 +1,8 @@
 //! Says in words what has become of transfers, or what would in a dry run.
 
-use crate::history::transfers::result_name;
 use gavel_api::model::TransferAnswer;
 use gavel_contract::TransferOutcome;
+use gavel_history::export::transfers::result_name;
 use gavel_types::{Account, Transfer, TransferKind, TransferResult};
 use gavel_venue::VenueState;
 

@@ -8,8 +8,8 @@
 //! Limits: a request with such numbers reads the stored transfers up to the last of them.
 
 use crate::admin::service::Service;
-use crate::history::under_text_id;
 use gavel_contract::TransferOutcome;
+use gavel_history::export::under_text_id;
 use gavel_pipeline::trades::{Cursor, TransferRecord};
 use gavel_types::{Nanos, Transfer, TransferKind, TransferResult};
 use std::collections::HashMap;

@@ -4,11 +4,11 @@
 //! Limits: [`SHEETS_MAX`] copies are kept, each for [`KEPT`] after its latest page.
 
 use crate::admin::service::Service;
-use crate::balance_rows::Sheet;
 use crate::observe::executor_queries::Query;
 use gavel_api::model::{BalancePage, BalancePageQuery};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
+use gavel_history::export::balance_rows::Sheet;
 use std::time::{Duration, Instant};
 
 const SHEETS_MAX: usize = 4;

@@ -2,11 +2,11 @@
 
 use crate::admin::export_caches::Lookups;
 use crate::admin::service::Service;
-use crate::history::Sides;
 use crate::poll_with_deadline::CHANGE_TIMEOUT;
 use gavel_api::{Problem, lock};
 use gavel_fix::Lookup;
 use gavel_fix::drop_copy::{ReportsFrom, Stored};
+use gavel_history::export::Sides;
 use gavel_pipeline::trades::Trade;
 use gavel_types::{Index, ReportNo, SessionUuid};
 

@@ -6,11 +6,11 @@
 
 use super::fix_sessions::{SHADOW_WAIT, feed_positions};
 use crate::admin::service::Service;
-use crate::history::trade_store_scan::Store;
 use gavel_api::Problem;
 use gavel_api::model::{Consistency, FixInstrumentPrices, FixLastTrade, FixPrices};
 use gavel_book::Book;
 use gavel_contract::VenueMachine;
+use gavel_history::export::trade_store_scan::Store;
 use gavel_pipeline::trades::{Cursor, Filter, Trade};
 use gavel_session::Sessioned;
 use gavel_types::{AuctionCause, Price, SymbolId, TradingDay};

@@ -8,8 +8,6 @@
 
 use crate::admin::service::Service;
 use crate::feed::name_of;
-use crate::history::resolve_trade_request::{lacks, named};
-use crate::history::trade_store_scan::{Days, Selection, Store};
 use crate::observe::api_conversions::old_rules;
 use crate::observe::executor_queries::Owner;
 use crate::observe::table_rows;
@@ -23,6 +21,8 @@ use gavel_api::model::{
 use gavel_api::{Problem, lock};
 use gavel_book::Book;
 use gavel_contract::{Clock, OrderMachine, VenueMachine};
+use gavel_history::export::resolve_trade_request::{lacks, named};
+use gavel_history::export::trade_store_scan::{Days, Selection, Store};
 use gavel_pipeline::trades::{Cursor, Filter, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_types::{

@@ -8,7 +8,6 @@ mod interruptions;
 mod page;
 
 use crate::admin::service::Service;
-use crate::history::Amount;
 use crate::observe::api_conversions::position_max;
 use gavel_api::Problem;
 use gavel_api::model::{Depth, Exposure, FirmExposure, FirmPosition, ListQuery, Quote};
@@ -17,6 +16,7 @@ use gavel_contract::VenueMachine;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_types::{FirmId, MdLevel, Price, Qty, Side, SymbolId, Table};
+use gavel_venue::Amount;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;

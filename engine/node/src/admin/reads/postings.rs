@@ -4,12 +4,12 @@
 
 use super::trades::{PAGE_BYTES_MAX, PAGE_CHUNKS_MAX};
 use crate::admin::service::Service;
-use crate::history::cursors::NamedCursor;
-use crate::history::postings::period;
-use crate::history::resolve_trade_request::{lacks, named, select};
-use crate::history::{LedgerExport, date, parse_date};
 use gavel_api::Problem;
 use gavel_api::model::{Export, ExportPage, TradeQuery};
+use gavel_history::export::cursors::NamedCursor;
+use gavel_history::export::postings::period;
+use gavel_history::export::resolve_trade_request::{lacks, named, select};
+use gavel_history::export::{LedgerExport, date, parse_date};
 use gavel_pipeline::trades::Cursor;
 use gavel_types::{Nanos, TradingDay};
 use std::ops::ControlFlow::{Break, Continue};

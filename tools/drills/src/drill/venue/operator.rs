@@ -10,8 +10,8 @@ use gavel_api::lock;
 use gavel_client::Key;
 use gavel_lab::Signal;
 use gavel_lab::node::{PrivateNode, own_binary};
-use gavel_node::history::Amount;
 use gavel_types::{Account, Random, RulesVersion, SymbolId};
+use gavel_venue::Amount;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant, SystemTime};
 

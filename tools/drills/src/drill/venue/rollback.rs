@@ -16,7 +16,7 @@ use super::statement::agreed;
 use super::truth::{CLEARING, Truth};
 use anyhow::{Context, Result, ensure};
 use gavel_api::lock;
-use gavel_node::offline::StoredArchive;
+use gavel_history::archive::StoredArchive;
 use gavel_types::Random;
 use serde_json::Value;
 use std::time::{Duration, Instant};

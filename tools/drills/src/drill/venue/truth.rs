@@ -19,14 +19,15 @@ use gavel_book::Book;
 use gavel_book::reference_book::ReferenceBook;
 use gavel_client::feed::SessionName;
 use gavel_contract::{Machine, OrderMachine, Plan, VenueMachine};
-use gavel_node::history::Amount;
-use gavel_node::offline::{Moment, Span, StoredArchive};
+use gavel_history::archive::StoredArchive;
+use gavel_history::{Moment, Span};
 use gavel_session::{FeedCheck, Sessioned};
 use gavel_types::{
     Account, Body, CancelReason, ClOrdId, ExecTrade, FeedChannel, FirmId, Index, LogRecord,
     MassQuoteAck, Nanos, OpenOrder, OrderId, OrderState, Product, Qty, Report, ReportBody,
     SessionSlot, Settlement, Side, SymbolId, TrdMatchId,
 };
+use gavel_venue::Amount;
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
 use std::path::Path;

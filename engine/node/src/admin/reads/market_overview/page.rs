@@ -4,24 +4,24 @@
 use super::interruptions::{self, Authors, Found, Kind};
 use super::{NO_LEVEL, depth, quote};
 use crate::admin::service::Service;
-use crate::history::daily_trade_statistics::{Print, Volume};
-use crate::history::resolve_trade_request::{current_days, find_symbol};
-use crate::history::splits::Splits;
-use crate::history::trade_store_scan::Days;
-use crate::history::{Amount, date};
 use gavel_api::model::{
     AuctionQuote, Calendar, ListQuery, Market, MarketDay, MarketLine, MarketTrade, PriceRange,
 };
 use gavel_api::{Problem, lock};
 use gavel_book::{Book, PreviousCloses, SymbolSettings, SymbolSummary};
 use gavel_contract::{Clock, FeedSource, VenueMachine};
+use gavel_history::export::daily_trade_statistics::{Print, Volume};
+use gavel_history::export::date;
+use gavel_history::export::resolve_trade_request::{current_days, find_symbol};
+use gavel_history::export::splits::Splits;
+use gavel_history::export::trade_store_scan::Days;
 use gavel_pipeline::trades::SymbolNames;
 use gavel_session::Sessioned;
 use gavel_session::reference_data::ReferenceData;
 use gavel_types::{
     CalendarId, Decimal, Imbalances, Listing, Name, Nanos, Price, Side, SymbolId, TradingPhase,
 };
-use gavel_venue::{instant, past_split, snake_case};
+use gavel_venue::{Amount, instant, past_split, snake_case};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -14,8 +14,8 @@ use crate::drill::venue::statement::Statement;
 use anyhow::Result;
 use gavel_api::lock;
 use gavel_client::Application;
-use gavel_node::history::Amount;
 use gavel_types::{ClOrdId, NewOrder, OrdType, Qty, Random, Side, exec_inst};
+use gavel_venue::Amount;
 use std::collections::HashMap;
 use std::time::Duration;
 

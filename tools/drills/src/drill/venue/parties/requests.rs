@@ -3,11 +3,11 @@
 use crate::drill::venue::intents::Intent;
 use crate::drill::venue::site::{FUNDED, INSTRUMENTS, SIGNED};
 use gavel_client::{Application, MassCancel, Order, Reduce, StatusOf};
-use gavel_node::history::Amount;
 use gavel_types::{
     ClOrdId, Nanos, NewOrder, OrdType, OrderId, Price, Qty, Random, ReplaceOrder, Side,
     StpInstruction, SymbolId, TimeInForce, exec_inst,
 };
+use gavel_venue::Amount;
 use std::collections::VecDeque;
 use std::time::SystemTime;
 

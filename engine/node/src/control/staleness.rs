@@ -1,0 +1,45 @@
+//! Whether the node whose data directory is backed up holds its cluster's current state.
+//!
+//! Invariants: the answer comes from the node's own health issues and vote. An election that ends
+//! within [`GRACE`] does not make a backup stale.
+
+use super::protocol::{Answer, Request};
+use super::socket::ask;
+use gavel_history::data_directory::vote_file;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+const GRACE: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(50);
+
+/// Why a backup of the member on this data directory may lack acknowledged records.
+/// `None` also for a single node, and for a stopped member that knows of no newer history.
+#[must_use]
+pub fn why_stale(data: &Path) -> Option<String> {
+    if vote_file::is_superseded(data) {
+        return Some("A newer history has replaced that of this member.".into());
+    }
+    let began = Instant::now();
+    loop {
+        let why = doubt(data)?;
+        if began.elapsed() >= GRACE {
+            return Some(why);
+        }
+        std::thread::park_timeout(POLL);
+    }
+}
+
+fn doubt(data: &Path) -> Option<String> {
+    let Answer::Status(status) = ask(data, Request::Status).ok()? else { return None };
+    let Ok(Answer::HealthIssues(issues)) = ask(data, Request::HealthIssues) else {
+        // An older build does not know `HealthIssues`, so judge by its status alone.
+        return status.leader.is_none().then(|| "This node knows no primary.".into());
+    };
+    let mut doubts = issues.into_iter().filter(|issue| match issue.code.as_str() {
+        "joining" | "catching_up" | "history_fetching" | "history_missing" => true,
+        // On a leader these health issues stop order entry, but its log is still current.
+        "disk_full" | "rule_unmet" if status.role == "leader" => false,
+        _ => issue.severity == gavel_api::model::Severity::Critical,
+    });
+    doubts.next().map(|issue| issue.summary)
+}
