@@ -111,7 +111,13 @@ impl<R: LogReader> Source<R> {
             self.fed.blocks.pop();
             let records = (0..count).filter_map(|_| self.fed.records.pop());
             block.extend(records.filter(|record| record.stamp.index > last));
-            if !block.is_empty() {
+            if let Some(first) = block.first() {
+                if last > Index(0) && first.stamp.term.follows_rollback(self.point.last.term) {
+                    // A void may have undone the record before. Only the disk's chain can tell.
+                    block.clear();
+                    self.catch_up = point.last.index;
+                    break;
+                }
                 self.point = point;
                 self.served = now;
                 return Ok(true);

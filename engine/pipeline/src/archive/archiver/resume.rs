@@ -156,13 +156,16 @@ impl<R: LogReader, F: FileStore, C: Codec, A: ArchiveFolder> Archiver<R, F, C, A
 }
 
 /// True if the record `later` continues an archive, although the records between are gone: the
-/// head was written from this data directory or by this cluster, since the last restore.
+/// head was written from this data directory or by this cluster, since the last rollback.
 fn is_of_history(head: &Header, author: &Author, later: Stamp) -> bool {
     // An archive without a record has no term, and fits every history.
-    let is_near =
-        head.last.index == Index(0) || later.term.0.wrapping_sub(head.last.term.0) < TERMS_APART;
+    let is_empty = head.last.index == Index(0);
+    // A void raises the term by less than a restore, and a member may have archived its record.
+    let is_near = later.term.0.wrapping_sub(head.last.term.0) < TERMS_APART
+        && !later.term.follows_rollback(head.last.term);
     let is_of_cluster = author.cluster != 0 && author.cluster == head.cluster;
-    is_near && later.time >= head.last.time && (author.disk == head.disk || is_of_cluster)
+    let is_of_author = author.disk == head.disk || is_of_cluster;
+    (is_empty || is_near) && later.time >= head.last.time && is_of_author
 }
 
 #[cfg(test)]
@@ -178,5 +181,8 @@ mod tests {
         (head.disk, head.last) = (7, stamp(838, 3));
         assert!(is_of_history(&head, &author, stamp(1_117, 4)));
         assert!(!is_of_history(&head, &author, stamp(1_117, 1_800_000_000_000_000)));
+        let after_void = |is_lossless| stamp(1_117, Term(3).after_void(is_lossless, 0).0);
+        assert!(!is_of_history(&head, &author, after_void(false)), "a void may have undone it");
+        assert!(is_of_history(&head, &author, after_void(true)));
     }
 }
