@@ -80,6 +80,8 @@ pub struct SimClient {
     /// The requests that the planted bug `SdkRenumbers` sends again.
     unanswered: VecDeque<Application>,
     again: bool,
+    /// A planted bug of a venue: the SDK tells the application of no rollback.
+    pub(crate) hides_rollbacks: bool,
 }
 
 /// What a client's turn needs of the world.
@@ -143,6 +145,7 @@ impl SimClient {
             mutation,
             unanswered: VecDeque::new(),
             again: false,
+            hides_rollbacks: false,
         }
     }
 
@@ -323,8 +326,11 @@ impl SimClient {
                 self.arrived.push(Arrival::Lost(from.0, until.0));
                 return Ok(());
             }
-            Event::RolledBack { surviving, .. } if checkers.borrow().ledger.may_roll_back => {
-                checkers.borrow_mut().ledger.session(client).roll_back(surviving.number.0);
+            Event::RolledBack { .. } if self.hides_rollbacks => {}
+            Event::RolledBack { last, surviving, .. } if checkers.borrow().ledger.may_roll_back => {
+                let ledger = &mut checkers.borrow_mut().ledger;
+                ledger.session(client).roll_back(surviving.number.0);
+                ledger.rolled_back.push(surviving.index.next()..=last.index);
             }
             Event::RolledBack { last, .. } => {
                 return fail(format!("client {client} was rolled back behind {last:?}"));

@@ -1,4 +1,4 @@
-//! A bug that all books of a simulated world share: one order kills the process that applies it.
+//! A bug in the books of a simulated world: one order kills the process that applies it.
 //! A world runs on one thread, so the bug belongs to that thread.
 
 use gavel_types::{Command, Index, LogRecord, Nanos};
@@ -15,6 +15,8 @@ enum Trigger {
 
 thread_local! {
     static TRIGGER: Cell<Trigger> = const { Cell::new(Trigger::None) };
+    /// True if the build of the running process lacks the bug.
+    static IS_SPARED: Cell<bool> = const { Cell::new(false) };
     /// The record at which the running process has died.
     static FATAL: Cell<Option<LogRecord>> = const { Cell::new(None) };
 }
@@ -30,7 +32,13 @@ pub(crate) fn plant_after(index: Index) -> bool {
 
 pub(crate) fn cure() {
     TRIGGER.set(Trigger::None);
+    IS_SPARED.set(false);
     FATAL.set(None);
+}
+
+/// Says whether the build of the process that runs next lacks the bug.
+pub(crate) fn set_spared(is_spared: bool) {
+    IS_SPARED.set(is_spared);
 }
 
 /// Notes a record that a book is about to apply.
@@ -41,7 +49,7 @@ pub(crate) fn meet(record: &LogRecord) {
         Trigger::After(index) => record.stamp.index > index && request.enters(),
         Trigger::Request(fatal) => request == fatal,
     };
-    if is_hit && !has_killed() {
+    if is_hit && !IS_SPARED.get() && !has_killed() {
         TRIGGER.set(Trigger::Request(request));
         FATAL.set(Some(*record));
     }

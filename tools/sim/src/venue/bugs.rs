@@ -43,6 +43,12 @@ pub(crate) enum Planted {
     VoidInOldTerm,
     /// One member replays a voided record, with a build that no longer fails at it.
     VoidNotLearnt,
+    /// A void says that no client has had a report of its record.
+    VoidIsNoRollback,
+    /// The SDK does not tell the application that its reports are undone.
+    RollbackUntold,
+    /// The members probe only the primary's order address.
+    StandbysUnprobed,
 }
 
 impl From<gavel_raft::Mutation> for Planted {
@@ -117,8 +123,11 @@ pub const BUGS: &[Bug] = &[
     bug("clients-ignored", "venue-partial", Mutation::ClientsIgnored),
     bug("failed-disk-counts", "venue-partial", Mutation::FailedDiskCounts),
     bug("removes-without-write", "venue-partial", Mutation::RemovesWithoutWrite),
+    host_bug("standbys-unprobed", "venue-unreachable", Planted::StandbysUnprobed),
     host_bug("void-in-old-term", "venue-poison", Planted::VoidInOldTerm),
     host_bug("void-not-learnt", "venue-poison", Planted::VoidNotLearnt),
+    host_bug("void-is-no-rollback", "venue-builds", Planted::VoidIsNoRollback),
+    host_bug("rollback-untold", "venue-builds", Planted::RollbackUntold),
     bug("repair-skipped", "venue-diverge", Mutation::RepairSkipped),
     bug("old-copy-trusted", "venue-hardware", Mutation::OldCopyTrusted),
     bug("peers-forgotten", "venue-hardware", Mutation::PeersForgotten),

@@ -13,6 +13,7 @@
 //! | sessions | no session is answered while only one node has its Negotiate record |
 //! | versions | the version of the matching rules never falls |
 //! | history | no term is used in two histories, and no member leads an abandoned one |
+//! | rollback | a void that undoes a client's report is a recorded rollback (poison.rs) |
 //! | disks | no intact disk is mistaken for an old copy |
 //! | kept | a restart keeps the term and the committed records that were durable |
 //! | time | no record is stamped far in the future |
@@ -139,13 +140,21 @@ fn id_at(raft: &Raft, index: Index) -> LogId {
 impl World {
     /// Checks a member after its replicator's turn.
     pub(super) fn check_member(&mut self, at: usize) -> Verdict {
+        self.note_new_history(at);
+        if self.has_missed_void(at) {
+            // It must stop or follow once it meets the new history, or the venue comes to no rest.
+            return Ok(());
+        }
         let utc = START_UTC_NS + self.time();
         let member = &mut self.members[at];
         let Some(process) = &member.process else { return Ok(()) };
         if let Some(fault) = process.replicator.fault() {
             return fail("agreement", format!("node {} stops: {fault:?}", member.id));
         }
-        if process.replicator.counts().disks_renamed > 0 && !member.is_damaged {
+        if process.replicator.counts().disks_renamed > 0
+            && !member.is_damaged
+            && !member.is_rolled_back
+        {
             return fail("disks", format!("node {} is taken for an old copy", member.id));
         }
         let raft = process.replicator.raft();
@@ -318,12 +327,15 @@ impl World {
             && self.audience.as_ref().is_none_or(super::feed::Audience::is_at_rest)
             && !self.can_upgrade()
             && !self.can_raise_limit()
+            && self.due_opening().is_none()
+            && !(0..self.members.len()).any(|at| self.has_missed_void(at))
             && self.is_whole()
             && self.are_archives_at(last)
     }
 
     /// The final checks, for a cluster at rest.
     pub(super) fn judge(&mut self) -> Verdict {
+        self.judge_rollbacks()?;
         self.judge_archives(&self.history.committed)?;
         self.clerk.as_ref().map_or(Ok(()), super::changes::Clerk::judge)?;
         let oracle = self.history.oracle.take();

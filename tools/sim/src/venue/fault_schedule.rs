@@ -13,6 +13,7 @@ use super::member::{AGENTS, Process};
 use super::world::{MS, World};
 use crate::shared::check::Verdict;
 use gavel_contract::{CopyRule, FileName, LogReader, StoreFaultKind};
+use gavel_raft::NodeSet;
 use gavel_replication::ControlRequest;
 use gavel_types::{Nanos, Term};
 
@@ -42,8 +43,12 @@ pub(super) enum Class {
     Grey,
     /// Members fail one of their duties, and go on with the others.
     Partial,
+    /// Nobody reaches a standby's order address when the primary hands over.
+    Unreachable,
     /// An order kills every process that applies it.
     Poison,
+    /// An order kills only the processes of some members, whose builds have a bug.
+    Builds,
     /// Members begin with the first matching rules.
     Upgrade,
     /// Limits and leases are changed node by node.
@@ -173,7 +178,9 @@ const FAULTS: &[Fault] = &[
     ("jump_in_hold_back", Class::ClockJump, 20, World::jump_in_hold_back),
     ("blackout", Class::Blackout, 12, World::black_out),
     ("duty_fails", Class::Partial, 1, World::fail_duty),
-    ("poison", Class::Poison, 12, World::plant_poison),
+    ("poison", Class::Poison, 12, |world, _| world.plant_poison(NodeSet::EMPTY)),
+    ("poison_some", Class::Builds, 24, World::poison_some),
+    ("standby_unreachable", Class::Unreachable, 1, World::cut_off_standby),
 ];
 
 /// The names of all faults of venues.
@@ -304,7 +311,7 @@ impl World {
         Some(())
     }
 
-    fn partition(&self, side: u64, until: u64) {
+    pub(super) fn partition(&self, side: u64, until: u64) {
         for from in 0..self.members.len() {
             for to in (0..self.members.len()).filter(|to| (side >> from ^ side >> to) & 1 == 1) {
                 self.setting.wires.block(from + 1, to + 1, until);

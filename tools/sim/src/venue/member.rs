@@ -40,7 +40,7 @@ pub(super) const AGENTS: usize = 10;
 pub(super) const REPLICATOR: usize = 3;
 pub(super) const SHADOW: usize = 6;
 const SUPPLIER: usize = 7;
-const ARCHIVER: usize = 9;
+pub(super) const ARCHIVER: usize = 9;
 /// How long a slow host takes to store one part of a snapshot.
 const SLOW_PART_NS: u64 = 4_000 * MS;
 
@@ -141,6 +141,8 @@ pub(super) struct Member {
     pub(super) orders_cut_until: u64,
     /// How many decisions to void a record it has followed.
     pub(super) voids_known: usize,
+    /// A void may have undone records that its peers know it to have applied, so they may bar it.
+    pub(super) is_rolled_back: bool,
     mono: Rc<Cell<Nanos>>,
     random: Random,
 }
@@ -179,6 +181,7 @@ impl Member {
             is_cautious: false,
             orders_cut_until: 0,
             voids_known: 0,
+            is_rolled_back: false,
             mono: Rc::default(),
             random,
         }
@@ -195,6 +198,7 @@ impl Member {
         self.roster = self.peers.iter().map(|node| roster_entry(node.0)).collect();
         self.votes = Rc::default();
         self.is_damaged = false;
+        self.is_rolled_back = false;
         self.incarnation = 0;
         self.former = None;
         self.snapshots_in_a_row = None;

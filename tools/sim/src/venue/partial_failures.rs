@@ -3,12 +3,14 @@
 //! Disks really fail here. For the order address, the shadow and the feed, the simulator gives each
 //! replicator the results that its node's probes would have.
 //!
-//! Invariants: the lead moves, in one election, exactly if another member is healthier. No sound
-//! voter is removed while another cannot store records.
+//! Invariants: the lead moves, in one election, exactly if another member is healthier, and never
+//! to a member that nobody reaches. No sound voter is removed while another cannot store records.
 //! Not here: a primary with a slow disk or a wrong clock (grey.rs).
 //! Source: SAFETY 14.
 
+use super::bugs::Planted;
 use super::fault_schedule::{Hit, Timed};
+use super::operator::place;
 use super::world::{MS, World};
 use crate::shared::check::{Verdict, Violation};
 use gavel_contract::MemberRole;
@@ -26,6 +28,8 @@ const RECOVERY_NS: u64 = 9_000 * MS;
 const SKEW_NS: u64 = 50 * MS;
 /// How long clients may still reach an order address that the members have lost.
 const LAST_ORDERS_NS: u64 = 500 * MS;
+/// The time in which all members must learn that nobody reaches a standby.
+const UNREACHED_NS: u64 = 1_500 * MS;
 
 const PROBED: [DutyFault; 3] =
     [DutyFault::OrderLinkDown, DutyFault::ShadowStalled, DutyFault::FeedDown];
@@ -39,6 +43,10 @@ pub(super) enum Step {
         at: usize,
         until: u64,
     },
+    /// Asks this member to hand over to a successor of its own choice.
+    Transfer(usize),
+    /// Checks that this member, which nobody reaches, does not lead.
+    Follows(usize),
     /// Asks the primary to take this member's vote.
     Demote(usize),
     /// Checks that this member has kept its vote, and takes the request back.
@@ -56,11 +64,7 @@ pub(super) enum Step {
 
 impl World {
     pub(super) fn fail_duty(&mut self, hit: Hit) -> Option<()> {
-        let (at, primary) = self.primary()?;
-        let status = primary.replicator.status();
-        if !status.peers.iter().flatten().all(|peer| peer.accepts_lead) {
-            return None;
-        }
+        let (at, term) = self.replaceable_primary()?;
         let [one, other] = [1, 2].map(|nth| (at + nth) % self.members.len());
         let fault = PROBED[(hit.draw >> 8) as usize % PROBED.len()];
         let end = self.time() + FAILURE_NS;
@@ -111,9 +115,64 @@ impl World {
             }
         };
         self.see(sight);
-        self.after(FAILURE_NS, Step::Lead { at, term: status.term, must_move });
+        self.after(FAILURE_NS, Step::Lead { at, term, must_move });
         self.hold_faults(FAILURE_NS + RECOVERY_NS);
         Some(())
+    }
+
+    /// Cuts a standby off from the order network, and then gives the primary a reason to hand over.
+    pub(super) fn cut_off_standby(&mut self, hit: Hit) -> Option<()> {
+        let (at, term) = self.replaceable_primary()?;
+        let standby = (at + 1 + (hit.draw >> 8) as usize % 2) % self.members.len();
+        let cut = NodeSet::one(self.members[standby].id);
+        self.members[standby].orders_cut_until = self.time() + FAILURE_NS;
+        for member in 0..self.members.len() {
+            self.report(member, self.probe(member, cut), 0);
+        }
+        match hit.draw % 3 {
+            0 => {
+                // No member reaches another now, so they must remember which one was lost first.
+                let cut = cut.or(NodeSet::one(self.members[at].id));
+                for member in 0..self.members.len() {
+                    let mut results = self.probe(member, cut);
+                    results.faults.add_if(DutyFault::OrderLinkDown, member == at);
+                    self.after(UNREACHED_NS, Step::Report(member, results));
+                }
+                self.see("the primary's order link fails beside an unreachable standby");
+            }
+            1 => {
+                let mut results = self.probe(at, cut);
+                results.faults.add_if(DutyFault::FeedDown, true);
+                self.after(UNREACHED_NS, Step::Report(at, results));
+                self.see("the primary's feed fails beside an unreachable standby");
+            }
+            _ => {
+                self.after(UNREACHED_NS, Step::Transfer(at));
+                self.see("the lead is transferred beside an unreachable standby");
+            }
+        }
+        self.after(FAILURE_NS, Step::Follows(standby));
+        self.after(FAILURE_NS, Step::Lead { at, term, must_move: true });
+        self.hold_faults(FAILURE_NS + RECOVERY_NS);
+        Some(())
+    }
+
+    /// The primary and its term, if every standby would accept the lead.
+    fn replaceable_primary(&self) -> Option<(usize, Term)> {
+        let (at, primary) = self.primary()?;
+        let status = primary.replicator.status();
+        status.peers.iter().flatten().all(|peer| peer.accepts_lead).then_some((at, status.term))
+    }
+
+    /// What a member's probes find while these members are cut off from the order network.
+    fn probe(&self, at: usize, cut: NodeSet) -> ProbeResults {
+        let own = self.members[at].id;
+        let mut peers = self.operator.members.without(NodeSet::one(own));
+        if self.setting.planted == Some(Planted::StandbysUnprobed) {
+            peers = peers.filter(|node| self.holds_lease(place(node)));
+        }
+        let lost = if cut.has(own) { peers } else { peers.and(cut) };
+        ProbeResults { reached: peers.without(lost), lost, ..ProbeResults::default() }
     }
 
     fn after(&mut self, ns: u64, step: Step) {
@@ -156,6 +215,12 @@ impl World {
         match step {
             Step::Report(at, results) => _ = self.ask(at, ControlRequest::Probed(results)),
             Step::CutClients { at, until } => self.members[at].orders_cut_until = until,
+            Step::Transfer(at) => _ = self.ask(at, ControlRequest::Transfer(None)),
+            Step::Follows(at) => {
+                if self.leader().is_some_and(|(leader, _)| leader == at) {
+                    return fail(format!("node {} leads, and nobody reaches it", at + 1));
+                }
+            }
             Step::Demote(at) => self.ask_for_role(at, MemberRole::Learner),
             Step::StillVotes { at, must_be_refused } => {
                 let node = self.members[at].id;

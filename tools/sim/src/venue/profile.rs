@@ -77,9 +77,21 @@ pub const PROFILES: &[Profile] = &[
         ..QUORUM
     },
     Profile {
+        name: "venue-unreachable",
+        about: "nobody reaches a standby's order address; the lead must move to the other",
+        faults: &[Class::Unreachable],
+        ..QUORUM
+    },
+    Profile {
         name: "venue-poison",
         about: "faults of single members, and poison records that an operator voids",
         faults: &[Class::Single, Class::Poison],
+        ..QUORUM
+    },
+    Profile {
+        name: "venue-builds",
+        about: "the same, but only some members have the bug; clients must hear of each loss",
+        faults: &[Class::Single, Class::Builds],
         ..QUORUM
     },
     Profile {
@@ -285,11 +297,11 @@ impl Profile {
     /// True if the faults can undo acknowledged orders.
     pub(super) fn may_roll_back(&self) -> bool {
         let loses_memories = self.rule == CopyRule::MEMORY && self.has(Class::Correlated);
-        self.rule == CopyRule::LOCAL || loses_memories || self.restores()
+        self.rule == CopyRule::LOCAL || loses_memories || self.may_undo_commits()
     }
 
-    /// True if the cluster may be founded again from one member's log.
-    pub(super) fn restores(&self) -> bool {
-        self.has(Class::Restore) || self.has(Class::Anew)
+    /// True if a new history may lack committed records that a member has applied.
+    pub(super) fn may_undo_commits(&self) -> bool {
+        self.has(Class::Restore) || self.has(Class::Anew) || self.has(Class::Builds)
     }
 }

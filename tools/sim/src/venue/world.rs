@@ -9,7 +9,7 @@ use super::archive::Archives;
 use super::bugs::Planted;
 use super::check::History;
 use super::fault_schedule::{Class, Timed};
-use super::member::{AGENTS, Member, Process, REPLICATOR, SHADOW};
+use super::member::{AGENTS, ARCHIVER, Member, Process, REPLICATOR, SHADOW};
 use super::operator::Operator;
 use super::profile::Profile;
 use super::settings::ORDERS_STEP;
@@ -19,6 +19,7 @@ use crate::shared::fault_schedule::FaultSchedule;
 use crate::shared::habits::Habits;
 use crate::shared::net::{Net, NetLimits};
 use crate::shared::outcome::Setup;
+use crate::shared::poison;
 use crate::shared::reduction::Reduction;
 use crate::shared::timeline::Happened;
 use gavel_client::initiator::Now as ClientNow;
@@ -166,7 +167,7 @@ impl World {
         let connections = plan.session.connections_max as usize;
         let limits = NetLimits { connections, socket_bytes: node.socket_bytes(&mut random) };
         checkers.borrow_mut().ledger.may_roll_back = may_roll_back;
-        checkers.borrow_mut().ledger.may_lose_sessions = profile.restores();
+        checkers.borrow_mut().ledger.may_lose_sessions = profile.may_undo_commits();
         let retain_bytes = [0, 2, 64][random.index(3)] * plan.journal.segment_bytes;
         let cluster = cluster_plan(profile, retain_bytes);
         let wires = Wires::new(random.word());
@@ -192,7 +193,11 @@ impl World {
         };
         let members = (1..=hosts as u8).map(member).collect();
         let limits = client_limits(node.habits, profile);
-        let client = |client| (SimClient::new(client, limits, &mut random, None), 0);
+        let client = |client| {
+            let mut client = SimClient::new(client, limits, &mut random, None);
+            client.hides_rollbacks = planted == Some(Planted::RollbackUntold);
+            (client, 0)
+        };
         Self {
             clients: (0..Reduction::of(reduction.clients, CLIENTS)).map(client).collect(),
             history: History::default(),
@@ -313,6 +318,7 @@ impl World {
         }
         self.disturb_archives();
         self.decide_on_poison();
+        self.open_after_void();
         let mut worked = self.clerk_turn()?;
         for at in 0..self.members.len() {
             worked |= self.member_turn(at)?;
@@ -339,6 +345,7 @@ impl World {
         if member.paused_until > time {
             return Ok(false);
         }
+        poison::set_spared(self.voiding.spared.has(member.id));
         if member.process.is_none() {
             let is_due = member.starts_at.is_some_and(|due| due <= time);
             return if is_due { self.start(at).map(|()| true) } else { Ok(false) };
@@ -348,6 +355,9 @@ impl World {
         let draw = self.random.word();
         let mut worked = false;
         for agent in (0..AGENTS).filter(|agent| (draw >> (3 * agent)) & 7 != 0) {
+            if agent == ARCHIVER {
+                self.vouch_for_archive(at);
+            }
             let member = &mut self.members[at];
             if member.process.as_ref().is_none_or(|it| it.asleep_until[agent] > time) {
                 continue;

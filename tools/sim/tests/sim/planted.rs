@@ -45,6 +45,7 @@ const FIRST_SEEDS: &[(&str, u64)] = &[
     ("starts-inherited", 102),
     ("torn-tail-trusted", 3),
     ("transfer-unheld", 12),
+    ("void-not-learnt", 16),
     ("waits-for-willing", 3),
 ];
 
@@ -129,7 +130,9 @@ fn checkers_of(bug: &venue::Bug) -> &'static [&'static str] {
         // Only the executor has these bugs, so it may differ from its shadow before a packet does.
         "feed-misses-midnight" | "feed-forgets-crosses" => &["feed", "divergence"],
         name if name.starts_with("feed-") => &["feed"],
-        _ if bug.profile == "venue-partial" => &["duties"],
+        "rollback-untold" => &["ledger"],
+        "void-is-no-rollback" => &["rollback"],
+        _ if ["venue-partial", "venue-unreachable"].contains(&bug.profile) => &["duties"],
         _ if bug.profile == "venue-disks" => &["kept", "recovery", "liveness"],
         _ => &[],
     }

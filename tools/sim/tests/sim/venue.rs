@@ -40,8 +40,24 @@ profiles! {
     members: ["member_change"],
     diverge: ["repaired in place", "a peer's difference is located"],
     grey: ["impair"],
-    partial: ["the primary fails a duty", "all fail a duty alike"],
-    poison: ["a poison record kills a node", "a record is voided"],
+    partial: [
+        "the primary fails a duty", "all fail a duty alike",
+        "only clients reach the order address", "both standbys lose the order address"
+    ],
+    unreachable: [
+        "the primary's order link fails beside an unreachable standby",
+        "the primary's feed fails beside an unreachable standby",
+        "the lead is transferred beside an unreachable standby"
+    ],
+    poison: [
+        "a poison record kills a node", "a record is voided",
+        "an operator opens what a void has closed"
+    ],
+    builds: [
+        "a member without the bug is down at a void",
+        "a member without the bug is out of reach at a void",
+        "a fixed build gets past the record", "RolledBack"
+    ],
     upgrade: ["upgrade_rules"],
     hardware: ["lost_write"],
     restore: ["a backup is restored"],

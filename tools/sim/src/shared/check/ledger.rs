@@ -20,6 +20,7 @@ use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{
     self, Envelope, MAX_SERVER_FRAME_BYTES, NoticeBody, SequencedBody, ServerMessage, reenvelope,
 };
+use std::ops::RangeInclusive;
 use xxhash_rust::xxh3::xxh3_64;
 
 const CHECKER: &str = "ledger";
@@ -58,6 +59,8 @@ pub struct Ledger {
     sessions: Vec<SessionLedger>,
     /// Reports may be rolled back, if the client is told.
     pub may_roll_back: bool,
+    /// For each rollback that a client was told of: the records among which it has begun.
+    pub rolled_back: Vec<RangeInclusive<Index>>,
     /// A restore may undo the beginning of a session.
     pub may_lose_sessions: bool,
     /// Under the rule `memory`: the newest record that any disk has had.

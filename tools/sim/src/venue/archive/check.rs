@@ -69,7 +69,7 @@ impl World {
     pub(in crate::venue) fn judge_archives(&self, log: &[LogRecord]) -> Verdict {
         for archive in self.live_archives() {
             match &archive.status.trouble {
-                Some(Trouble::Foreign(_)) if self.profile.restores() => {
+                Some(Trouble::Foreign(_)) if self.profile.may_undo_commits() => {
                     self.see("the archive of another history is refused");
                 }
                 Some(trouble @ (Trouble::Foreign(_) | Trouble::Cut(_))) => {

@@ -19,7 +19,8 @@ use gavel_contract::{Agent, Now};
 use gavel_journal::simulated_disk::MemoryReader;
 use gavel_pipeline::Assembly;
 use gavel_pipeline::archive::{
-    ArchiveHandles, ArchivePlan, ArchivePorts, ArchiveStatus, Archiver, Author,
+    ArchiveFiles, ArchiveHandles, ArchivePlan, ArchivePorts, ArchiveStatus, Archiver, Author,
+    Reader,
 };
 use gavel_pipeline::snapshot::Plain;
 use gavel_types::Random;
@@ -152,6 +153,19 @@ impl Member {
 }
 
 impl World {
+    /// After a void, lets an archiver continue a folder whose last record stands, as its node does.
+    /// Only the node can set undone records aside, so a folder that has some stays refused.
+    pub(super) fn vouch_for_archive(&mut self, at: usize) -> Option<()> {
+        let member = Some(&mut self.members[at]).filter(|it| it.voids_known > 0)?;
+        let files = member.archive.folder(&self.setting).clone();
+        let mut reader = Reader { files, codec: Plain };
+        let newest = reader.files.newest().ok().filter(|number| *number > 0)?;
+        let last = reader.head(newest).ok()?.header.last;
+        let vouched = &mut member.process.as_mut()?.archiving.1.vouched;
+        let stands = last.index.0 > 0 && self.history.has(last.into());
+        stands.then(|| vouched.raise(newest.max(vouched.at())))
+    }
+
     /// While faults are injected, now and then makes a host's folder fail or hang for some seconds.
     /// Afterwards tells the archivers to write without delay. Otherwise they might never all be up
     /// to date at once, because the members' periodic comparison of states keeps adding records.
