@@ -79,14 +79,17 @@ impl Admitted {
             RefusedLogon::NoKey(address) if self.is_required => {
                 return format!("a logon from {address} is refused: it has no key");
             }
+            // The kernel names no owner of a socket that was closed while the node was starting.
+            RefusedLogon::NoKey(address) if address.is_loopback() => {
+                return format!(
+                    "a logon from {address} is refused: either its program had stopped waiting, or \
+                     it needs a key, as users other than root and the node's do. See `gavel venue \
+                     key add` and gaveld --trusted-user"
+                );
+            }
             RefusedLogon::NoKey(address) => {
                 let fix = Port::Orders.how_to_get_credentials();
-                let who = if address.is_loopback() {
-                    "users other than root and the node's (see gaveld --trusted-user)"
-                } else {
-                    "other hosts"
-                };
-                return format!("a logon from {address} is refused: {who} need a key. {fix}");
+                return format!("a logon from {address} is refused: other hosts need a key. {fix}");
             }
             RefusedLogon::UnwantedKey(address) => {
                 return format!("a logon from {address} is refused: the venue takes no keys");
