@@ -191,7 +191,7 @@ impl Access {
                 return Ok(User::new("local", Role::Admin, None));
             }
             Some(id) => format!("the caller has the user id {id}"),
-            None => "the caller's user is unknown".into(),
+            None => "the caller's user is unknown, or the caller has stopped waiting".into(),
         };
         let detail = format!(
             "Only root and the node's user may do this without a token, and {cause}. Run it with \

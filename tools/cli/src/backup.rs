@@ -200,7 +200,9 @@ fn report_rebuilt(done: &str, began: Instant, json: bool, rebuilt: &Rebuilt) -> 
             _ if index == sources_end && rebuilt.undone.is_some() => {
                 "nothing of the newest history".to_owned()
             }
-            _ if index == sources_end => "nothing that the sources hold".to_owned(),
+            _ if index == sources_end => {
+                format!("nothing that the sources hold, but all that happened after {time}")
+            }
             Some(lost) if index + lost.records == *sources_end => {
                 format!("{later}: {}", counted(lost))
             }

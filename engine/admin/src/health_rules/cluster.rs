@@ -56,7 +56,8 @@ fn membership(found: &mut HealthIssues, view: &Replication, lag_max_seconds: f64
 
 fn leadership(found: &mut HealthIssues, view: &Replication) {
     if !view.has_leader() {
-        let action = link_advice(&links(view)).unwrap_or_else(|| {
+        let if_lost = " If a majority is lost for good, see `gavel cluster switch-site --dry-run`.";
+        let action = link_advice(&links(view)).map(|it| it + if_lost).unwrap_or_else(|| {
             "Every member is connected. An election takes a moment; if this lasts, run `gavel \
              cluster status` on the others: one may be paused, or unable to lead."
                 .into()

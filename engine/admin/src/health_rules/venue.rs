@@ -97,7 +97,7 @@ fn check_ledger(found: &mut HealthIssues, ledger: &LedgerSummary) {
         let summary = "Withdrawals are refused, because the venue was restored or rolled back. \
                        After a restore or a site switch, funded instruments are halted too.";
         let action = "Enter the custodian's lost transfers again with --reenter, and then run \
-                      `gavel ledger reconcile`.";
+                      `gavel ledger reconcile`, or open the venue with --reconcile.";
         found.add(Warning, "ledger_unreconciled", summary, action);
     }
     if let count @ 1.. = ledger.debtors {

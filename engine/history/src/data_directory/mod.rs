@@ -27,6 +27,8 @@ pub const IDENTITY: &str = "identity.pem";
 /// Says that a restore has found no identity. It later holds the fingerprint of the one that the
 /// node has made or fetched instead.
 pub const IDENTITY_LOST: &str = "identity-lost";
+/// The emergency controls that a restore has undone, as text for the operator.
+pub const LOST_CONTROLS: &str = "lost-controls";
 /// Marks a restored copy that nobody has declared to be the venue.
 pub const REHEARSAL: &str = "rehearsal";
 /// Marks a member that has taken the venue over, until it has other members again.

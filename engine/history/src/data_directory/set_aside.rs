@@ -33,10 +33,10 @@ const NAMES: &[&str] = &[
     "alone", "audit.1.jsonl", "audit.head", "audit.jsonl", "audit-transfers.1.jsonl",
     "audit-transfers.head", "audit-transfers.jsonl", "clock-step", "control", "directory",
     "failed-record.json", "flight-recorder", "furthest-record", "identity-lost", "joining",
-    "last-backup", "log-repair", "maintenance", "members", "meta", "meta.spare", "orphans", "probe",
-    "rehearsal", "reloads", "restore-unfinished", "start-closed", "start-open", "switch-site",
-    "taken.json", "void", "void-pending", "void.ready", "void.staged", "voided", "vote",
-    "vote.alone",
+    "last-backup", "log-repair", "lost-controls", "maintenance", "members", "meta", "meta.spare",
+    "orphans", "probe", "rehearsal", "reloads", "restore-unfinished", "start-closed", "start-open",
+    "switch-site", "taken.json", "void", "void-pending", "void.ready", "void.staged", "voided",
+    "vote", "vote.alone",
 ];
 /// How the names with a number begin.
 const NUMBERED: [&str; 6] = ["wal-", "snap-", "rep-", "trd-", "voided-", "meta.started-"];

@@ -10,7 +10,7 @@ use super::records_to_keep::{Selection, select};
 use super::restore_sources::{Request, Sources};
 use crate::backup::Damaged;
 use crate::backup::files::Target;
-use crate::data_directory::{stored_config, vote_file};
+use crate::data_directory::{LOST_CONTROLS, stored_config, vote_file};
 use crate::guarded_replay::{self, advise_until};
 use crate::sources::{Leg, Replay, Source, despite_damage, merge};
 use crate::span::Moment;
@@ -126,6 +126,15 @@ pub(super) fn rebuild(request: &Request, target: &mut Target) -> Result<Rebuilt>
     target.write(&segment_file_name(first), &[0; UNIT_BYTES])?;
     let (term, history) = sources.newest();
     target.write(vote_file::FORMER, &vote_file::vote_of_restored(term, history))?;
+    // A source may be restored itself, and still lack the controls that were lost then.
+    let earlier = sources.all.iter().map(|it| gavel_text::read(&it.folder.join(LOST_CONTROLS)));
+    let mut reminders = Vec::from_iter(earlier.flatten());
+    if rebuilt.lost_controls.count > 0 {
+        reminders.push(format!("After the restore, {}", rebuilt.lost_controls));
+    }
+    if !reminders.is_empty() {
+        target.write(LOST_CONTROLS, reminders.join(" ").as_bytes())?;
+    }
     if let Some(text) = &sources.configuration {
         target.write(stored_config::NAME, text.as_bytes())?;
     }

@@ -6,11 +6,11 @@
 
 use super::restore_sources::Sources;
 use super::undecided_poison_record;
-use crate::data_directory::{executor_progress, has_running_node, vote_file};
+use crate::data_directory::{has_running_node, vote_file};
 use crate::sources::{Chain, Extent, Leg, Source, merge};
 use crate::span::Moment;
 use anyhow::{Error, Result, anyhow, ensure};
-use gavel_types::{Index, LogId, Stamp, Term};
+use gavel_types::{Index, LogId, Term};
 
 /// What a restore replays.
 #[derive(Clone)]
@@ -70,6 +70,10 @@ fn select_until(sources: &[Source], until: Moment) -> Result<Selection> {
     );
     let mut warnings = Vec::new();
     for source in sources {
+        if source.is_empty() && !source.is_end_hidden {
+            warnings.push(format!("{} is not used: it has no records.", source.name));
+            continue;
+        }
         warnings.extend(compare(source, sources, &leg)?);
         if source.is_end_hidden {
             warnings.push(format!(
@@ -77,8 +81,7 @@ fn select_until(sources: &[Source], until: Moment) -> Result<Selection> {
                 source.name, source.reach.index
             ));
         }
-        let last_held = Stamp { index: end.index, term: end.term, ..Stamp::default() };
-        if let Some(furthest) = executor_progress::beyond(&source.folder, last_held) {
+        if let Some(furthest) = source.node_went_beyond(end) {
             warnings.push(format!(
                 "The node of {} went on to record {furthest}, but the sources end with record {}. \
                  If its log was cut short, acknowledged records are missing: add a source that \

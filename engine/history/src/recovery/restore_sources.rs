@@ -2,16 +2,13 @@
 
 use super::look_back::recent_part;
 use crate::archive::StoredArchive;
-use crate::archive::folder::digest;
 use crate::backup::files::Target;
 use crate::backup::manifest::{Damaged, Manifest, is_packed, is_store};
-use crate::data_directory::{REHEARSAL, node_kind, stored_config};
-use crate::sources::{Source, plan_for};
+use crate::data_directory::{node_kind, stored_config};
+use crate::sources::{Source, Venue, compare_venues, plan_for};
 use crate::span::Moment;
-use anyhow::{Result, bail, ensure};
-use gavel_config::Settings;
+use anyhow::{Result, ensure};
 use gavel_contract::Plan;
-use gavel_pipeline::Given;
 use gavel_raft::ClusterGeneration;
 use gavel_types::{Index, Term};
 use std::path::{Path, PathBuf};
@@ -56,21 +53,12 @@ pub(super) struct Sources {
     pub(super) is_rehearsal: bool,
 }
 
-/// What a source says about its venue.
-struct Identity {
-    /// The digest of the configured instruments and conventions.
-    instruments: Option<u64>,
-    /// The digest of the cluster's name.
-    cluster: Option<u64>,
-    is_rehearsal: bool,
-}
-
 impl Sources {
     /// Opens each source. Backups are unpacked into `scratch`.
     pub(super) fn open(request: &Request, scratch: &Path) -> Result<Self> {
         let mut all = Vec::new();
         let mut manifests = Vec::new();
-        let mut identities = Vec::new();
+        let mut venues = Vec::new();
         let mut configurations = Vec::new();
         for (nth, folder) in request.sources.iter().enumerate() {
             let (source, manifest) =
@@ -78,23 +66,21 @@ impl Sources {
             let kept = request.config.is_none() && source.folder.join(stored_config::NAME).exists();
             let kept =
                 kept.then(|| stored_config::configuration(&source.folder, None)).transpose()?;
-            identities.push(Identity::of(
-                &source,
-                kept.as_ref().map(|it| &it.1),
-                manifest.as_ref(),
-            ));
+            let mut venue = Venue::of(&source, kept.as_ref().map(|it| &it.1));
+            venue.is_rehearsal |= manifest.as_ref().is_some_and(|it| it.rehearsal);
+            venues.push(venue);
             configurations.extend(kept.map(|it| (source.reach, it)));
             manifests.extend(manifest.map(|it| (nth, it)));
             all.push(source);
         }
-        compare(&all, &identities)?;
+        compare_venues(&all, &venues)?;
         let newest = match &request.config {
             Some(file) => Some(stored_config::configuration(scratch, Some(file))?),
             None => configurations.into_iter().rev().max_by_key(|it| it.0).map(|it| it.1),
         };
         let (configuration, settings) = newest.unzip();
         let plan = plan_for(&all, settings)?;
-        let is_rehearsal = identities.iter().any(|it| it.is_rehearsal);
+        let is_rehearsal = venues.iter().any(|it| it.is_rehearsal);
         Ok(Self { all, manifests, configuration, plan, is_rehearsal })
     }
 
@@ -150,47 +136,12 @@ fn open_one(
     if source.reach.index == Index(0) && StoredArchive::is_in(folder) {
         source = recent_part(folder, until, earlier)?;
     }
-    ensure!(source.reach.index > Index(0), nothing());
+    // A node that has started on an empty disk leaves such a directory, and the runbook names all.
+    let is_empty_log = !earlier.is_empty() && data.join("meta").is_file();
+    ensure!(source.reach.index > Index(0) || is_empty_log, nothing());
     source.name = name.to_string();
     for (file, why) in &damaged_stores {
         source.note_unusable_store(file, why);
     }
     Ok((source, manifest))
-}
-
-impl Identity {
-    fn of(source: &Source, settings: Option<&Settings>, manifest: Option<&Manifest>) -> Self {
-        let configured = settings.map(|it| Given::of(&it.plan).instruments());
-        let named =
-            settings.and_then(|it| it.cluster.as_ref()).map(|it| digest(it.name.as_bytes()));
-        Self {
-            instruments: source.head.map(|head| head.venue).or(configured),
-            cluster: source.head.map(|head| head.cluster).filter(|it| *it != 0).or(named),
-            is_rehearsal: manifest.is_some_and(|it| it.rehearsal)
-                || source.folder.join(REHEARSAL).exists(),
-        }
-    }
-}
-
-fn compare(sources: &[Source], identities: &[Identity]) -> Result<()> {
-    let differ = |a: Option<u64>, b: Option<u64>| a.zip(b).is_some_and(|(a, b)| a != b);
-    for (nth, (source, one)) in sources.iter().zip(identities).enumerate() {
-        for (earlier, other) in sources.iter().zip(&identities[..nth]) {
-            let why = if differ(one.instruments, other.instruments) {
-                "their configured instruments or conventions differ"
-            } else if differ(one.cluster, other.cluster) {
-                "their clusters have different names"
-            } else if one.is_rehearsal != other.is_rehearsal {
-                "only one of them is a rehearsal"
-            } else {
-                continue;
-            };
-            bail!(
-                "{} and {} are not of one venue: {why}. Leave one of them out",
-                earlier.name,
-                source.name
-            );
-        }
-    }
-    Ok(())
 }

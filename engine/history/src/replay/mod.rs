@@ -14,11 +14,10 @@ mod window;
 pub use player::{Played, Player, Replayed};
 
 use crate::archive::StoredArchive;
-use crate::data_directory::stored_config::configuration;
-use crate::data_directory::{REHEARSAL, node_kind};
+use crate::data_directory::node_kind;
+use crate::data_directory::stored_config::{self, configuration};
 use crate::guarded_replay;
-use crate::log::StoredLog;
-use crate::sources::{Source, plan_for};
+use crate::sources::{Source, Venue, compare_venues, plan_for};
 use crate::span::{Moment, Span};
 use anyhow::{Error, Result, ensure};
 use gavel_contract::{LogReader, OrderMachine, Plan};
@@ -61,19 +60,16 @@ impl History {
                 return Source::of_archive(folder);
             }
             node_kind::refuse_hosted(folder).map_err(Error::msg)?;
-            StoredLog::open(folder)?;
-            let source = Source::of_growing_log(folder)?;
-            if folders.len() == 1 {
-                return Ok(source);
-            }
-            ensure!(
-                !folder.join(REHEARSAL).exists(),
-                "{} is of a rehearsal, whose records the venue never had: leave it out",
-                folder.display()
-            );
-            Ok(source.without_undecided())
+            let (mut source, is_accepted) = Source::of_growing_log(folder)?;
+            // Another source may mend what the scan has refused, but not a lost end.
+            let is_alone = folders.len() == 1;
+            source.is_end_hidden |=
+                !is_accepted && (is_alone || source.node_went_beyond(source.reach).is_some());
+            Ok(if is_alone { source } else { source.without_undecided() })
         };
         let sources = folders.iter().map(open).collect::<Result<Vec<_>>>()?;
+        let venue = |it: &Source| Venue::of(it, stored_config::settings(&it.folder).as_ref());
+        compare_venues(&sources, &Vec::from_iter(sources.iter().map(venue)))?;
         let settings = log.map(|folder| configuration(folder, config)).transpose()?;
         let plan = plan_for(&sources, settings.map(|it| it.1))?;
         Ok(Self(Opened::Whole(Window::whole(sources, plan)?.into())))
@@ -91,12 +87,13 @@ impl History {
         }
     }
 
-    /// Opens the log of a data directory that was written under this plan.
+    /// Opens the log of a data directory that was written under this plan, for a state that it is
+    /// known to have.
     ///
     /// # Errors
     /// If the directory cannot be read.
     pub fn of_log(data: &Path, plan: &Plan) -> Result<Self> {
-        let sources = vec![Source::of_growing_log(data)?];
+        let sources = vec![Source::of_log(data)?];
         Ok(Self(Opened::Whole(Window::whole(sources, plan.clone())?.into())))
     }
 
@@ -149,7 +146,15 @@ impl History {
         player: &mut impl Player<M>,
     ) -> Result<Played<M>> {
         let mut window = self.window(span.after)?;
-        let mut run = Run::new(span, player, window.plan.clone(), window.start(empty, span)?);
+        let start = match (window.start(empty, span), self.archive()) {
+            (Err(_), Some(archive)) => {
+                // An older snapshot may be intact.
+                window = Window::of_files(archive, archive.numbers())?.into();
+                window.start(empty, span)?
+            }
+            (start, _) => start?,
+        };
+        let mut run = Run::new(span, player, window.plan.clone(), start);
         loop {
             window.play(empty, &mut run)?;
             if run.played.is_over || window.is_last {

@@ -8,6 +8,7 @@ use anyhow::{Error, Result, anyhow, ensure};
 use gavel_contract::{OrderMachine, Plan};
 use gavel_pipeline::archive::Gap;
 use gavel_types::{Index, Nanos};
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 #[derive(Debug)]
@@ -28,13 +29,20 @@ impl Window {
         Ok(window)
     }
 
-    /// The files of an archive from the snapshot before `from` to the next one.
+    /// The files of an archive from the snapshot before `from` to the next one. If one of them is
+    /// damaged, all files, because a replay may get round it.
     pub(super) fn of_archive(archive: &StoredArchive, from: Moment) -> Result<Self> {
-        let numbers = archive.files_from(from)?;
+        match archive.files_from(from).and_then(|numbers| Self::of_files(archive, numbers)) {
+            Ok(window) if window.damage().is_empty() => Ok(window),
+            _ => Self::of_files(archive, archive.numbers()),
+        }
+    }
+
+    pub(super) fn of_files(archive: &StoredArchive, numbers: RangeInclusive<u64>) -> Result<Self> {
         let is_last = numbers.end() == archive.numbers().end();
         let mut source = Source::of_files(archive.path(), numbers)?;
         // The newest header has the highest limits, under which every record can be replayed.
-        source.head = Some(archive.newest_head()?.header);
+        source.head = archive.newest_head().map(|it| it.header).ok().or(source.head);
         let sources = vec![source];
         Ok(Self { plan: plan_for(&sources, None)?, sources, is_last })
     }
@@ -46,22 +54,37 @@ impl Window {
 
     /// Compares each source's first state and last record with what the others have there.
     fn compare_sources(&self) -> Result<()> {
-        let venue = self.sources.iter().find_map(|it| it.head).map(|it| it.venue);
+        let legs = Leg::all(&self.sources, &self.plan)?;
+        // Across a gap, no record can be compared.
+        for [earlier, later] in legs.array_windows() {
+            let extents = self.sources.iter().flat_map(Source::extents).map(|it| it.last);
+            let mut own =
+                extents.filter(|it| it.index <= earlier.last && earlier.chain.has((*it).into()));
+            ensure!(
+                own.all(|it| it.time <= later.snapshot.last.time),
+                "time runs backwards after record {}, so the sources are not of one venue",
+                earlier.last
+            );
+        }
         for source in &self.sources {
             let name = &source.name;
-            let is_same = source.head.is_none_or(|it| Some(it.venue) == venue);
-            ensure!(is_same, "{name} is the archive of another venue");
             // Only a record shows that a new history has begun.
-            ensure!(source.extents().next().is_some(), "{name} has no records yet");
-        }
-        for Leg { chain, .. } in Leg::all(&self.sources, &self.plan)? {
-            for source in &self.sources {
+            ensure!(
+                source.extents().next().is_some(),
+                "{name} has no records yet, or has lost them"
+            );
+            let mut is_used = false;
+            for Leg { chain, .. } in &legs {
                 let mut states = source.snapshots().map(|it| it.last);
                 let first = states.find(|it| chain.has((*it).into()));
                 let last = source.extents().filter_map(|it| chain.part_of(it)).map(|it| *it.end());
                 let indexes = first.map(|it| it.index).into_iter().chain(last.max());
-                for index in indexes.filter(|it| *it > chain.after.index) {
-                    merge(&self.sources, &chain, &(index..=index), &mut |records| {
+                for index in indexes.filter(|it| *it > Index(0)) {
+                    is_used = true;
+                    if index <= chain.after.index {
+                        continue;
+                    }
+                    merge(&self.sources, chain, &(index..=index), &mut |records| {
                         ensure!(
                             first.is_none_or(|it| it.index != index || it == records[0].stamp),
                             "the sources differ in record {index}, so they are not of one venue"
@@ -70,6 +93,10 @@ impl Window {
                     })?;
                 }
             }
+            ensure!(
+                is_used,
+                "{name} is of another venue, or all its records are undone: leave it out"
+            );
         }
         Ok(())
     }
@@ -99,7 +126,7 @@ impl Window {
             )
         })?;
         if !span.after.covers(&start.last) {
-            self.refuse_damaged_archive()?;
+            self.refuse_damaged_archives()?;
         }
         Ok(start)
     }
@@ -114,7 +141,7 @@ impl Window {
             let reached = run.played.end.last.index;
             let saved = leg.snapshot.last;
             if !run.played.is_over && saved.index > reached {
-                self.refuse_damaged_archive()?;
+                self.refuse_damaged_archives()?;
                 let gap = Gap { first: reached.next(), last: saved.index, recorded: Nanos(0) };
                 run.played.gaps.push(gap);
                 match run.span.until.covers(&saved) {
@@ -129,7 +156,8 @@ impl Window {
         }
         let reached = run.played.end.last.index;
         let end = self.sources.iter().map(|it| it.reach).max().unwrap_or_default();
-        let is_whole = reached >= end.index && self.sources.iter().any(|it| !it.is_end_hidden);
+        let may_lack_end = self.sources.iter().any(|it| it.is_end_hidden && it.reach >= end);
+        let is_whole = reached >= end.index && !may_lack_end;
         ensure!(
             run.played.is_over || is_whole,
             self.damaged(&format!("record {} is intact in no source", reached.next()))
@@ -171,20 +199,23 @@ impl Window {
         Ok(Replayed { machine, last: snapshot.last })
     }
 
-    /// An archive records its gaps. If one archive lacks records through damage, that is an error.
-    fn refuse_damaged_archive(&self) -> Result<()> {
-        let is_damaged =
-            matches!(&self.sources[..], [it] if it.is_archive() && !it.damage().is_empty());
+    /// An archive records its gaps. Records that may be missing through damage are an error.
+    fn refuse_damaged_archives(&self) -> Result<()> {
+        let is_damaged = self.sources.iter().any(|it| it.is_archive() && !it.damage().is_empty());
         ensure!(!is_damaged, self.damaged("some records cannot be read"));
         Ok(())
     }
 
     /// An error that names the damage, and the command that finds all of it.
     fn damaged(&self, what: &str) -> Error {
-        let first = &self.sources[0];
+        let first = self.sources.iter().find(|it| it.is_end_hidden).unwrap_or(&self.sources[0]);
         let noun = if first.is_archive() { "archive" } else { "journal" };
         let damage = self.damage();
-        anyhow!("{} is damaged (see `gavel data {noun} verify`): {what}{damage}", first.name)
+        anyhow!(
+            "{} is damaged, unless a node has just changed it (see `gavel data {noun} verify`): \
+             {what}{damage}",
+            first.name
+        )
     }
 
     /// The parts that could not be read, as further sentences.

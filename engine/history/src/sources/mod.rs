@@ -16,11 +16,13 @@ mod intact_block_scan;
 mod leg;
 mod merge;
 mod record_ancestry;
+mod same_venue;
 mod source;
 
 pub use leg::{Leg, Replay};
 pub(crate) use merge::merge;
 pub use record_ancestry::Chain;
+pub(crate) use same_venue::{Venue, compare_venues};
 pub(crate) use source::plan_for;
 pub use source::{LOOK_BACK_NS, Source, despite_damage};
 

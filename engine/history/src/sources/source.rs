@@ -5,9 +5,9 @@
 use super::{Chain, Extent, Location, Snapshot, intact_block_scan};
 use crate::archive::StoredArchive;
 use crate::archive::folder::Folder;
-use crate::data_directory::{ARCHIVE_HEAD, vote_file};
+use crate::data_directory::{ARCHIVE_HEAD, executor_progress, vote_file};
 use crate::guarded_replay;
-use crate::log::OTHER_CONFIGURATION;
+use crate::log::{OTHER_CONFIGURATION, StoredLog};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use gavel_api::lock;
 use gavel_book::Book;
@@ -108,8 +108,8 @@ impl Source {
         source.is_end_hidden = survey.is_end_hidden;
         source.has_packed_blocks = survey.has_packed_blocks;
         source.extents = survey.extents;
-        let has_origin = source.reach.index == Index(0)
-            || source.extents.iter().any(|extent| extent.first == Index(1));
+        let has_origin =
+            source.is_empty() || source.extents.iter().any(|extent| extent.first == Index(1));
         for &LogPoint { last, .. } in &points[usize::from(!has_origin)..] {
             source.snapshots.push(Snapshot { last, location: Location::SnapshotFile(last.index) });
         }
@@ -117,17 +117,16 @@ impl Source {
     }
 
     /// As [`Self::of_log`], while its node may be writing. A block that was written just after its
-    /// place was read looks like damage, but a second reading finds it.
-    pub(crate) fn of_growing_log(data: &Path) -> Result<Self> {
-        let first = Self::of_log(data)?;
-        let chain = Chain::ending_with(std::slice::from_ref(&first), first.reach);
-        if !first.is_end_hidden && first.snapshots().any(|it| chain.has(it.last.into())) {
-            return Ok(first);
-        }
-        let second = Self::of_log(data)?;
-        let has_grown = second.reach > first.reach;
-        let is_end_hidden = second.is_end_hidden && !has_grown;
-        Ok(Self { reach: first.reach.min(second.reach), is_end_hidden, ..second })
+    /// place was read would look like damage, so the log ends where a scan has first found it to.
+    /// Also returns whether that scan, which is the one of a node's start, has accepted the log.
+    pub(crate) fn of_growing_log(data: &Path) -> Result<(Self, bool)> {
+        let log = StoredLog::open(data)?;
+        let end = log.read(&log.newest_start()?, &mut |_| ());
+        let source = Self::of_log(data)?;
+        Ok(match end {
+            Ok(end) => (Self { reach: end.last.into(), is_end_hidden: false, ..source }, true),
+            Err(_) => (source, false),
+        })
     }
 
     /// This log without the records at its end that its member does not know to be committed.
@@ -219,6 +218,10 @@ impl Source {
         }
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.reach.index == Index(0)
+    }
+
     pub(crate) fn is_archive(&self) -> bool {
         self.head.is_some()
     }
@@ -230,6 +233,12 @@ impl Source {
     /// The snapshots, oldest first.
     pub fn snapshots(&self) -> impl DoubleEndedIterator<Item = &Snapshot> {
         self.snapshots.iter().filter(|it| !lock(&self.damaged).contains_key(&it.location))
+    }
+
+    /// The furthest record that this source's node has applied, if that lies beyond `last`.
+    pub(crate) fn node_went_beyond(&self, last: LogId) -> Option<Index> {
+        let last = Stamp { index: last.index, term: last.term, ..Stamp::default() };
+        executor_progress::beyond(&self.folder, last)
     }
 
     /// The last record of a chain that this source knows to be committed. A single node's all are.

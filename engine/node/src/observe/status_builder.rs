@@ -221,6 +221,8 @@ impl Examiner {
             order_port_status::add(&mut status, &self.start, &Arc::clone(&lock(&self.admitted)));
         }
         status.issues.extend(self.start.rehearsal.clone());
+        let data = &self.start.settings.data_dir;
+        status.issues.extend(self.start.lost_controls.issue(data, &status.venue));
         status.issues.extend(self.order_address_issue(&status.replication));
         status
     }

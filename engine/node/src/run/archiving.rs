@@ -73,8 +73,8 @@ pub(crate) struct Archiving {
 struct FolderFacts {
     /// The free and the total bytes of the folder's disk.
     disk: (u64, u64),
-    /// True while a rollback explains why the archiver refuses the folder.
-    is_being_fitted: bool,
+    /// True once an attempt has shown that no rollback explains why the folder is refused.
+    is_foreign: bool,
     /// Why the folder could not be fitted to a rollback.
     failure: Option<String>,
 }
@@ -90,9 +90,9 @@ fn watch_folder(
         let disk = disk_bytes(&after_rollback.folder).unwrap_or_default();
         lock(facts).disk = disk;
         let fitted = refusals.recv_timeout(DISK_EVERY).ok().map(|()| after_rollback.fit(state));
-        let is_being_fitted = matches!(fitted, Some(Ok(true)));
+        let is_foreign = matches!(fitted, Some(Ok(false)));
         let failure = fitted.and_then(Result::err).map(|why| format!("{why:#}"));
-        *lock(facts) = FolderFacts { disk, is_being_fitted, failure };
+        *lock(facts) = FolderFacts { disk, is_foreign, failure };
         // The archiver needs this long for its next attempt.
         std::thread::sleep(RETRY);
     }
@@ -242,11 +242,11 @@ impl Archiving {
         let header = self.status.head.map(|head| head.header);
         let index = header.map_or(0, |header| header.last.index.0);
         let gap = header.filter(|header| header.gaps > 0).map(|header| header.gap);
-        let FolderFacts { disk, is_being_fitted, failure } = lock(&self.folder).clone();
+        let FolderFacts { disk, is_foreign, failure } = lock(&self.folder).clone();
         let (disk_free_bytes, disk_size_bytes) = disk;
         let error = match failure.filter(|_| self.is_refused()) {
             Some(why) => Some(format!("The folder does not fit this node's log yet: {why}.")),
-            None if is_being_fitted && self.is_refused() => None,
+            None if !is_foreign && self.is_refused() => None,
             None => self.status.trouble.as_ref().map(|trouble| self.explain(trouble)),
         };
         Archive {

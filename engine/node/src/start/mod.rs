@@ -9,6 +9,7 @@ pub(crate) mod config_override_files;
 pub(crate) mod config_warnings;
 pub(crate) mod credentials;
 pub mod directory_server_credentials;
+mod lost_controls;
 pub(crate) mod parser_memory_cap;
 pub(crate) mod path_expansion;
 pub(crate) mod ready_file;

@@ -69,6 +69,7 @@ pub(crate) fn prepare(args: Args, mut notes: Vec<String>) -> Result<Start, Confi
         admin: admin_credentials::load(&settings.admin, (&file, &text))?
             .with_token_dir(args.token_dir.as_deref())?,
         identity: std::sync::Arc::default(),
+        lost_controls: std::sync::Arc::default(),
         redirects: xdp_config_validation::redirects(&settings, Some(&topology), (&file, &text))?,
         config_file: args.config.map(|_| absolute(Path::new(&file))),
         flags,
@@ -192,7 +193,7 @@ mod tests {
             assert_eq!(folder("/named", flags), Some("/named".into()));
             assert_eq!(folder("off", flags), None);
         }
-        std::fs::write(place.path().join(config_override_files::REHEARSAL), "").unwrap();
+        std::fs::write(place.path().join(gavel_history::data_directory::REHEARSAL), "").unwrap();
         assert_eq!([folder("", beyond), folder("", packaged)], [None, None]);
     }
 }

@@ -13,6 +13,7 @@ pub struct Start {
     pub(crate) admin: AdminFiles,
     /// Empty until the node has locked its data directory.
     pub(crate) identity: std::sync::Arc<crate::venue_identity::VenueIdentity>,
+    pub(crate) lost_controls: std::sync::Arc<super::lost_controls::LostControls>,
     pub(crate) redirects: Vec<gavel_io::xdp::Redirect>,
     pub(crate) config_file: Option<PathBuf>,
     /// The configuration keys that flags override, with their values.

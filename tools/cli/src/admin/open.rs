@@ -10,14 +10,15 @@ use gavel_text::printable;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// The health issues that a recovery can leave and that keep some firm from trading, in the order
-/// in which to end them.
-const BLOCKS: [&str; 10] = [
+/// The health issues that a recovery can leave and that matter to the firms, in the order in
+/// which to end them.
+const BLOCKS: [&str; 11] = [
     "rehearsal",
     "rule_unmet",
     "identity_missing",
     "identity_differs",
     "identity_lost",
+    "controls_lost",
     "fix_sessions_closed",
     "ledger_unreconciled",
     "orders_stopped",
@@ -36,7 +37,7 @@ pub(crate) struct OpenArgs {
     /// Open nothing else, but end the blocks that voided records have put on sessions.
     #[arg(long, conflicts_with_all = ["symbol", "auction"])]
     sessions: bool,
-    /// First state that the ledger agrees with the custodian, as `gavel ledger reconcile` does.
+    /// Also state that the ledger agrees with the custodian, as `gavel ledger reconcile` does.
     #[arg(long, conflicts_with_all = ["symbol", "sessions"])]
     reconcile: bool,
     #[command(flatten)]
@@ -53,10 +54,12 @@ pub(super) fn run(args: &OpenArgs) -> Result<Outcome> {
         let issues = status["findings"].as_array().map_or(&[][..], Vec::as_slice);
         let codes = BLOCKS.iter().filter(|code| !reconcile || **code != "ledger_unreconciled");
         let blocks = codes.flat_map(|code| issues.iter().filter(|it| it["code"] == *code));
-        if *reconcile {
-            node.change("POST /admin/ledger/reconcile", &json!({}), change, None)?;
-        }
         let mut answer = node.change("POST /admin/venue/open", &body, change, None)?;
+        // Afterwards, so that no withdrawal passes if the opening fails.
+        if *reconcile {
+            answer["ledger"] =
+                node.change("POST /admin/ledger/reconcile", &json!({}), change, None)?;
+        }
         answer["blocks"] = blocks.cloned().collect();
         Ok((answer, opened))
     })
@@ -64,6 +67,9 @@ pub(super) fn run(args: &OpenArgs) -> Result<Outcome> {
 
 fn opened(answer: &Value) -> Lines {
     let mut lines = print::applied(answer)?;
+    if let Some(reconciled) = answer.get("ledger") {
+        lines.extend(print::applied(reconciled)?);
+    }
     let blocks = Vec::<HealthIssue>::deserialize(&answer["blocks"])?;
     if !blocks.is_empty() {
         lines.push("Still to do:".into());

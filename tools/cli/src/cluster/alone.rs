@@ -57,7 +57,7 @@ pub(super) fn run(member: &AloneArgs, founders: Founders) -> Result<Outcome> {
     let has = format!(
         "This member's last record is {index} ({time}), of term {}. Going on with it loses later \
          ones. Of several survivors, choose the highest term, and within it the highest record.",
-        last.term.0
+        last.term
     );
     let survivor = Survivor::read(&member.dir);
     let archived = survivor.as_ref().and_then(Survivor::last_archived);

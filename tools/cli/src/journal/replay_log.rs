@@ -108,9 +108,7 @@ fn replay(history: &History, until: Option<Moment>, fix: &mut FixOrders<'_>) -> 
         words::time(oldest.time)
     );
     if let Some(Gap { first, last, .. }) = played.gaps.first() {
-        bail!(
-            "the archive lacks records {first} to {last}, so the state at that moment is unknown"
-        );
+        bail!("the folder lacks records {first} to {last}, so the state at that moment is unknown");
     }
     match until {
         Some(Moment::Index(until)) if last.index != until => {

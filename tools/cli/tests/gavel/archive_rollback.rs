@@ -196,15 +196,15 @@ fn a_restore_replays_the_last_day_of_an_archive_and_the_fills_that_a_session_has
     let mut ends = Vec::new();
     set_clock(&venue, "UTC", 10, "12:00");
     let mut node = PrivateNode::start_as(program, &setup).unwrap();
-    for day in [10, 12, 14, 20] {
+    for day in [10, 12, 14, 16, 18] {
         if day > 10 {
             set_clock(&venue, "UTC", day, "12:00");
             node.restart().and_then(|()| node.wait_ready()).unwrap();
         }
         let before = snapshots();
-        if day == 12 {
-            trade(node.addr(), "buy 1 @ 12 gtc");
-            trade(node.addr(), "sell 1 @ 12");
+        if day == 16 {
+            trade(node.addr(), "buy 1 @ 16 gtc");
+            trade(node.addr(), "sell 1 @ 16");
         } else {
             cross(&node, day);
         }
@@ -221,7 +221,7 @@ fn a_restore_replays_the_last_day_of_an_archive_and_the_fills_that_a_session_has
     let trades = |until: &str| {
         venue.json(0, &format!("data restore archive --dry-run{until}"))["kept"]["trades"].clone()
     };
-    assert_eq!([trades(""), trades(&format!(" --until {}", ends[2]))], [1, 3]);
+    assert_eq!([trades(""), trades(&format!(" --until {}", ends[2]))], [2, 1]);
     let forward = venue.json(0, "data restore backup --archive archive --dry-run");
-    assert_eq!((&forward["kept"]["trades"], &forward["warnings"]), (&json!(3), &json!([])));
+    assert_eq!((&forward["kept"]["trades"], &forward["warnings"]), (&json!(4), &json!([])));
 }

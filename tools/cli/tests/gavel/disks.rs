@@ -178,7 +178,8 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     nodes.stop().unwrap();
     let last = switch_site("--dry-run").1["index"].as_u64().unwrap();
     let text = gavel(dir, &["cluster", "switch-site", "nodes/node-3", "--dry-run"]);
-    let term = format!("of term {}.", switch_site("--dry-run").1["term"]);
+    let term = switch_site("--dry-run").1["term"].as_u64().unwrap();
+    let term = format!("of term {}.", gavel_types::Term(term));
     assert!(format!("{text:?}").contains(&term), "{text:?}");
     assert_eq!(switch_site("--name=other").0, 2);
     assert_eq!(switch_site("--name=private").1["index"], last);

@@ -142,9 +142,19 @@ fn a_restore_that_undoes_emergency_controls_names_them_and_must_start_closed() {
     assert!(named.contains("No source has") && named.contains("kill switch"), "{dry}");
 
     fs::remove_dir_all(venue.path("data")).unwrap();
-    fs::rename(venue.path("new"), venue.path("data")).unwrap();
+    venue.json(0, "data restore new data --as-venue");
     restart(&mut node);
     wait("it is closed", || venue.attempt("status --admin data").1["venue"]["closed"] == true);
+    for flag in ["", " --dry-run"] {
+        let steps = text(&venue, &format!("venue open --admin data{flag}"));
+        assert!(steps.contains("Account 2 is frozen"), "{steps}");
+    }
+    let opened = text(&venue, "venue open --reconcile --admin data");
+    assert!(opened.contains("The ledger is reconciled"), "{opened}");
+    wait("the reminder ends", || {
+        venue.attempt("status --admin data");
+        !venue.path("data/lost-controls").exists()
+    });
 }
 
 #[test]
@@ -248,6 +258,53 @@ fn an_export_takes_from_a_log_what_the_archive_lacks_and_the_reverse() {
     venue.refuses(2, "venue trades --archive old --archive trial", "rehearsal");
     let trades = text(&venue, "venue trades --archive old --archive data");
     assert_eq!(archive::columns(&trades, "price"), ["5", "6"]);
+}
+
+#[test]
+fn a_replay_is_refused_if_its_end_is_lost_and_gets_round_a_lost_snapshot() {
+    let venue = archive::venue("delay_s = 1\nsnapshot_records = 1000\n");
+    let mut node = venue.node("data");
+    trade(node.addr(), &"orders\n".repeat(1_000));
+    venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
+    let listed = || venue.json(0, "data archive ls archive")["rows"].as_array().unwrap().clone();
+    let number = |row: Option<&Value>| row.unwrap()["last_file"].as_u64().unwrap();
+    let snapshot = || number(listed().iter().rfind(|it| it["kind"] == "snapshot"));
+    wait("a second snapshot is archived", || snapshot() > 1);
+    Command::new("cp")
+        .args(["-r", "archive", "stale"])
+        .current_dir(venue.path(""))
+        .status()
+        .unwrap();
+    trade(node.addr(), A_TRADE);
+    node.stop().unwrap();
+    let end = state(&venue, "data");
+
+    let last = archive::file(&venue, number(listed().last()));
+    fs::remove_file(archive::file(&venue, snapshot())).unwrap();
+    assert_eq!(state(&venue, "archive"), end);
+    flip(&last, IN_HEADER);
+    venue.refuses(2, "data state archive --archive stale", "archive is damaged");
+    venue.json(0, "data state archive --until 2");
+
+    let has_blocks = |bytes: &[u8]| matches!(probe(&bytes[..UNIT_BYTES]), Probe::Header(_));
+    let is_segment = |path: &Path| path.extension().is_some_and(|it| it == "seg");
+    let mut segments = files(&venue.path("data"));
+    segments.retain(|(path, bytes)| is_segment(path) && has_blocks(bytes));
+    segments.iter().for_each(|(path, _)| fs::remove_file(path).unwrap());
+    for sources in ["data", "stale --archive data"] {
+        assert_eq!(venue.attempt(&format!("data state {sources}")).0, 2, "{sources}");
+    }
+}
+
+#[test]
+fn a_restore_passes_over_the_empty_log_of_a_node_that_has_refused_to_start() {
+    let venue = archive::venue("");
+    let mut node = venue.node("data");
+    trade(node.addr(), A_TRADE);
+    node.stop().unwrap();
+    fs::remove_dir_all(venue.path("data")).unwrap();
+    assert!(node.restart().and_then(|()| node.wait_ready()).is_err());
+    warns(&venue.json(0, "data restore archive --log data --dry-run"), "it has no records");
 }
 
 #[test]
