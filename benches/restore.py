@@ -4,7 +4,7 @@
 Usage: cargo build --release, then one of
 
     benches/restore.py speed [--records 10000000]
-    benches/restore.py age [--days 10] [--seconds 10]
+    benches/restore.py age [--days 10] [--records 1000000]
     benches/restore.py day SCRIPT BOOK [--levels 5]
 
 `speed` times a restore beside a restart that replays the same records. Exit status 1 if it takes
@@ -39,6 +39,8 @@ NODES = [1, 2, 3]
 LOST_AT = 0.8
 RATIO_MAX = 2
 AGE_RATIO_MAX = 1.5
+# Requests a second while the days of an archive are filled.
+RATE = 200_000
 # Few orders are in flight, so that the day lasts many times as long as the archive's delay.
 PIPELINE = 16
 
@@ -104,14 +106,20 @@ def trade_a_day(rig: Rig, nth: int) -> None:
     node = rig.spawn(["env", *clock, rig.gavel, "node", *flags])
     until("the node serves", ready.exists)
     address = ready.read_text().split()[0]
-    load = f"run --connect {address} --out load --rate {rig.args.rate} --seconds {rig.args.seconds}"
-    rig.run([str(rig.args.bin / "gavel-load"), *load.split()])
+    words = f"run --connect {address} --out load --rate {RATE} --floor-seconds 0 --warmup 0"
+    line = [rig.args.bin / "gavel-load", *words.split(), f"--seconds={rig.args.records // RATE}"]
+    with subprocess.Popen(line, cwd=rig.folder, stderr=subprocess.PIPE, text=True) as load:
+        assert load.stderr
+        # Its sessions have ended by then, and the check takes longer than the day.
+        if not any(said.startswith("checking every report") for said in load.stderr):
+            sys.exit("gavel-load has failed")
+        load.kill()
     node.terminate()
     node.wait()
 
 
 def age(rig: Rig) -> tuple[dict[str, Any], bool]:
-    tenth = rig.args.rate * rig.args.seconds // 10
+    tenth = rig.args.records // 10
     config = re.sub(r"snapshot_records = .*", f"snapshot_records = {tenth}", CONFIG)
     (rig.folder / "gavel.toml").write_text(f"{config}[snapshots]\nevery_records = {tenth}\n")
     trade_a_day(rig, 1)
@@ -204,8 +212,7 @@ def main() -> int:
     of_age = verbs.add_parser("age")
     of_age.set_defaults(verb=age)
     of_age.add_argument("--days", type=int, default=10)
-    of_age.add_argument("--seconds", type=int, default=10, help="of load in each day")
-    of_age.add_argument("--rate", type=int, default=100_000, help="requests a second")
+    of_age.add_argument("--records", type=int, default=1_000_000, help="in each day")
     of_age.add_argument("--rounds", type=int, default=5)
     of_day = verbs.add_parser("day")
     of_day.set_defaults(verb=day)
