@@ -7,7 +7,7 @@
 //! Inputs -> outputs: records -> a file that is durable before they are cut off.
 //! Invariants: an archive gets its final name only when it is complete and synced; it is never
 //! replayed.
-//! Limits: one archive at a time; [`RECORDS_MAX`] records each.
+//! Limits: one archive at a time; `RECORDS_MAX` records each.
 //! Not here: which records (replication), showing them (`gavel data journal orphans`).
 
 use gavel_contract::{StoreFault, StoreFaultKind, TailArchive};

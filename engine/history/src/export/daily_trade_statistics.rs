@@ -2,7 +2,7 @@
 //! at a time.
 //!
 //! Invariants: a volume and a chart begin anew at a split, so they never mix units.
-//! Limits: [`LATEST_MAX`] trades and [`POINTS_MAX`] points for an instrument.
+//! Limits: `LATEST_MAX` trades and `POINTS_MAX` points for an instrument.
 
 use super::splits::Splits;
 use super::trade_store_scan::{Days, Selection, Store};

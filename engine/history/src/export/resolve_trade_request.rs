@@ -1,6 +1,6 @@
 //! Resolves a request for trades into a [`Selection`], and builds the error about missing trades.
 //!
-//! Limits: a message lists at most [`GAPS_NAMED_MAX`] ranges of missing trades.
+//! Limits: a message lists at most `GAPS_NAMED_MAX` ranges of missing trades.
 
 use super::cursors::NamedCursor;
 use super::parse_date;

@@ -1,6 +1,6 @@
 //! Finds *namesakes*: other instruments or firms whose trades bear a name that an export asks for.
 //!
-//! Limits: [`NAMESAKES_MAX`]. A store has no index of names, so its search ends with the selected
+//! Limits: `NAMESAKES_MAX`. A store has no index of names, so its search ends with the selected
 //! one's first trade under the name. It misses a namesake that borrows the name after that.
 
 use super::trade_store_scan::{Selection, Store};
