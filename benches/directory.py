@@ -87,7 +87,7 @@ def cluster(start):
 
 
 def run(line, endpoints, meanwhile=lambda: None):
-    command = [GAVEL, "directory", *line.split(), "--json", "--endpoints", ",".join(endpoints)]
+    command = [GAVEL, "lab", *line.split(), "--json", "--endpoints", ",".join(endpoints)]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         meanwhile()
         return json.loads(process.communicate()[0])
@@ -119,7 +119,7 @@ def rates():
             runs: dict[str, list[dict[str, float]]] = {}
             for name, nodes, flag in (sides[2:] if load == "batch" else sides) * ROUNDS:
                 settle([*etcd.values(), *gavel.values()])
-                result = run(f"bench {load} {flag} --seconds 1", [leader_of(nodes)])
+                result = run(f"directory-bench {load} {flag} --seconds 1", [leader_of(nodes)])
                 runs.setdefault(name, []).append(result)
             cells, base = [], None
             for results in runs.values():
@@ -142,7 +142,8 @@ def gap_ms(flags, fault, at_leader):
             os.kill(nodes[leader], fault)
 
         endpoints = sorted(nodes, key=lambda node: (node == leader) != at_leader)
-        result = run(f"bench put --clients 1 --keys 1 --seconds 1 {flags}", endpoints, strike)
+        line = f"directory-bench put --clients 1 --keys 1 --seconds 1 {flags}"
+        result = run(line, endpoints, strike)
         assert result["requests"] > 50, result
         if fault == signal.SIGSTOP:
             os.kill(nodes[leader], signal.SIGCONT)
@@ -163,7 +164,7 @@ def scale():
     for what in ("watchers 10000", "leases 100000", "keys 1000000"):
         with cluster(start_gavel) as nodes:
             leader = leader_of(nodes)
-            result = run(f"scale {what}", [leader])
+            result = run(f"directory-scale {what}", [leader])
             settle(nodes.values())
             status = pathlib.Path(f"/proc/{nodes[leader]}/status").read_text().split()
             assert result["wrong"] == 0, result

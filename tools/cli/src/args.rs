@@ -74,3 +74,18 @@ pub(crate) fn has_json(matches: &ArgMatches) -> bool {
     matches!(matches.try_get_one("json"), Ok(Some(true)))
         || matches.subcommand().is_some_and(|(_, matches)| has_json(matches))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::CommandFactory;
+
+    #[test]
+    fn the_help_of_venue_has_at_most_24_verbs() {
+        let mut gavel = Args::command();
+        gavel.build();
+        let verbs = gavel.find_subcommand("venue").unwrap().get_subcommands();
+        // clap adds `help` to every noun, so it is no verb that an operator has to learn.
+        assert!(verbs.filter(|it| it.get_name() != "help").count() <= 24);
+    }
+}

@@ -8,7 +8,6 @@
 #![forbid(unsafe_code)]
 
 mod admin;
-mod aliases;
 mod archive;
 mod args;
 mod backup;
@@ -33,7 +32,6 @@ mod private_file;
 mod reference;
 mod set_aside;
 mod snapshot;
-mod steer;
 mod trade;
 mod void;
 
@@ -47,7 +45,7 @@ use std::process::ExitCode;
 
 /// Runs the command line.
 pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let args = aliases::expand(args.into_iter().collect());
+    let args = Vec::from_iter(args);
     let asks_for_help = args.get(2).is_some_and(|flag| flag == "--help" || flag == "-h");
     if !asks_for_help && let Some(status) = gavel_lab::run_as_node(&args) {
         return status;

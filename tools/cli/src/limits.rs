@@ -1,9 +1,7 @@
 //! The flags of risk limits. A verb that uses them must have a clap group `whose`, with the
 //! arguments that select the account, session or firm.
 
-use anyhow::{Error, Result, anyhow};
-use gavel_client::RiskLimits;
-use gavel_config::parse_decimal;
+use anyhow::{Result, anyhow};
 use gavel_text::typed;
 use gavel_types::Qty;
 use serde_json::{Map, Value, json};
@@ -55,21 +53,6 @@ impl LimitArgs {
             *value = smallest_units(value.as_str())?.0.into();
         }
         Ok(given)
-    }
-
-    /// The limits as they are sent to the order port. A flag that was not given becomes 0.
-    pub(crate) fn on_wire(&self) -> Result<RiskLimits> {
-        let decimal = |text: Option<&str>| parse_decimal(text.unwrap_or("0")).map_err(Error::msg);
-        Ok(RiskLimits {
-            qty_max: smallest_units(self.qty_max.as_deref())?,
-            notional_max: decimal(self.notional_max.as_deref())?.0.unsigned_abs(),
-            position_max: smallest_units(self.position_max.as_deref())?,
-            collar: decimal(self.collar.as_deref())?,
-            orders_max: self.orders_max.unwrap_or(0),
-            rate_per_s: self.rate_per_s.unwrap_or(0),
-            rate_burst: self.rate_burst.unwrap_or(0),
-            duplicate_ms: self.duplicate_ms.unwrap_or(0),
-        })
     }
 }
 

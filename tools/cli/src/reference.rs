@@ -1,7 +1,6 @@
 //! Generates docs/reference/commands.md from the definitions of the command lines. It is compiled
 //! only for the test that keeps the page current.
 
-use crate::aliases::ALIASES;
 use crate::manual::Program;
 use clap::{Arg, Command, ValueEnum};
 use std::collections::BTreeMap;
@@ -10,13 +9,10 @@ const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/co
 const REWRITE: &str = "GAVEL_GOLDEN=write cargo test -p gavel-cli --lib reference";
 
 const HIDDEN: &str = "
-These verbs work, and the lists in `--help` leave them out. Each has its own `--help`.
+## From another host
 
-| verb | differs from | in that it |
-|---|---|---|
-| `gavel venue define` | `gavel venue instrument add` and `change` | takes raw quantities, and works before the cluster has reference data |
-| `gavel venue steer` | the other verbs of `gavel venue` | goes through the order port, with a client's key |
-| `gavel cluster join`, `leave` | `gavel cluster add`, `remove` | go through the admin API, so they work from another host |
+`gavel cluster join` and `gavel cluster leave` add and remove a member through the admin API, so unlike `add` and `remove` they work from another host.
+The lists in `--help` leave them out, but each has its own `--help`.
 ";
 
 fn page() -> String {
@@ -43,10 +39,6 @@ fn page() -> String {
             page += &section(&format!("{name} {}", noun.get_name()), noun, &leaves(&name, noun));
         }
     }
-    page +=
-        "\n## Former spellings\n\nEach works like its present spelling, with the same flags.\n\n";
-    page += "| former | present |\n|---|---|\n";
-    page.extend(ALIASES.iter().map(|(old, new)| format!("| `gavel {old}` | `gavel {new}` |\n")));
     page + HIDDEN
 }
 

@@ -5,7 +5,7 @@
 
 use crate::script::traces;
 use crate::shared::mutation::Mutation;
-use crate::{aliases, directory, fix, node, venue};
+use crate::{directory, fix, node, venue};
 use clap::ValueEnum;
 
 /// A profile, and the world that it belongs to.
@@ -30,10 +30,9 @@ impl Kind {
         nodes.chain(venues).chain(directories).chain([Self::Traces]).chain(gateways).collect()
     }
 
-    /// The profile with this name or alias.
+    /// The profile with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        let name = aliases::resolve(aliases::PROFILES, name);
         Self::all().into_iter().find(|kind| kind.name() == name)
     }
 
@@ -128,10 +127,9 @@ impl Bug {
             .collect()
     }
 
-    /// The bug with this name or alias.
+    /// The bug with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
-        let name = aliases::resolve(aliases::BUGS, name);
         Self::all().into_iter().find(|bug| bug.name() == name)
     }
 
@@ -175,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_unique_and_aliases_resolve() {
+    fn names_are_unique() {
         for kind in Kind::all() {
             let same = Kind::all().into_iter().filter(|other| other.name() == kind.name());
             assert_eq!(same.count(), 1, "{}", kind.name());
@@ -184,13 +182,6 @@ mod tests {
         for bug in Bug::all() {
             assert_eq!(Bug::named(&bug.name()), Some(bug));
             assert!(bug.fits(bug.kind()));
-        }
-        for (old, new) in aliases::PROFILES {
-            assert_eq!(Kind::named(old).map(Kind::name), Some(*new));
-        }
-        assert!(aliases::FAULTS.iter().all(|(_, new)| venue::fault_names().any(|it| it == *new)));
-        for (old, new) in aliases::BUGS {
-            assert_eq!(Bug::named(old).map(Bug::name).as_deref(), Some(*new));
         }
     }
 }

@@ -17,7 +17,6 @@
 //! Source: TigerBeetle's VOPR and FoundationDB's simulation for the idea.
 #![forbid(unsafe_code)]
 
-mod aliases;
 mod catalog;
 pub mod cli;
 pub mod directory;

@@ -48,7 +48,7 @@ mod tests {
 
     #[test]
     fn a_line_that_is_printed_can_be_read() {
-        let printed = line("cluster-calm", 17, "0123456789", "progress: what\nit said");
+        let printed = line("venue-calm", 17, "0123456789", "progress: what\nit said");
         let read_back = read(&format!("# a remark\n\n{printed}\n")).expect("it is read");
         assert_matches!(&read_back[..], [(kind, 17)] if kind.name() == "venue-calm");
         assert!(read("storm 17 2026-11-26").is_err(), "why is it there?");

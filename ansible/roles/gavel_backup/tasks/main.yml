@@ -9,7 +9,7 @@
   block:
     - name: Make the backup
       ansible.builtin.command:
-        argv: [gavel, backup, "{{ gavel_data_dir }}", "{{ gavel_backup_folder.path }}", --json]
+        argv: [gavel, data, backup, "{{ gavel_data_dir }}", "{{ gavel_backup_folder.path }}", --json]
       register: gavel_backup_made
       # Status 1: the node is cut off or behind. That is accepted of a node that was named.
       failed_when: gavel_backup_made.rc not in ([0, 1] if gavel_target | default('') else [0])
@@ -17,7 +17,7 @@
 
     - name: Prove that it restores
       ansible.builtin.command:
-        argv: [gavel, restore, "{{ gavel_backup_folder.path }}", --check]
+        argv: [gavel, data, restore, "{{ gavel_backup_folder.path }}", --check]
       changed_when: false
 
     - name: Name the archive

@@ -1,24 +1,18 @@
 ---
-# A release without --open opens by default.
+# Release 0.5.0 has no --open, and opens by default.
 - name: Ask which flags the release knows
-  ansible.builtin.command: gavel restore --help
+  ansible.builtin.command: gavel data restore --help
   register: gavel_backup_help
   changed_when: false
 
 - name: Restore the backup
   ansible.builtin.command:
     argv: >-
-      {{ ['gavel', 'restore', gavel_backup_folder.path, gavel_data_dir, '--json']
-      + (['--as-venue', '--closed'] if gavel_start_closed | bool
+      {{ ['gavel', 'data', 'restore', gavel_backup_folder.path, gavel_data_dir, '--json', '--as-venue']
+      + (['--closed'] if gavel_start_closed | bool
          else ['--open'] | select('in', gavel_backup_help.stdout)) }}
   register: gavel_backup_restored
   changed_when: true
-
-# This does what --as-venue does, which older releases lack.
-- name: Declare the copy to be the venue
-  ansible.builtin.file:
-    path: "{{ gavel_data_dir }}/rehearsal"
-    state: absent
 
 - name: Remove the unpacked backup
   ansible.builtin.file:

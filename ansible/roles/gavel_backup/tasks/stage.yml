@@ -14,7 +14,7 @@
 
     - name: Prove that it restores
       ansible.builtin.command:
-        argv: [gavel, restore, "{{ gavel_backup_folder.path }}", --check]
+        argv: [gavel, data, restore, "{{ gavel_backup_folder.path }}", --check]
       changed_when: false
       register: gavel_backup_proof
   rescue:

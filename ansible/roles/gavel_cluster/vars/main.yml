@@ -1,6 +1,7 @@
 ---
 gavel_cluster_watch:
   - gavel
+  - lab
   - drill
   - watch
   - --json

@@ -63,7 +63,7 @@ gavel_node_peers:
   cluster:
     peers: "{{ gavel_members | gavel_peers(inventory_hostname) }}"
 
-gavel_node_reload: "{{ ['gavel', 'config', 'reload'] + gavel_node_admin_flags }}"
+gavel_node_reload: "{{ ['gavel', 'node', 'config', 'reload'] + gavel_node_admin_flags }}"
 gavel_node_admin_flags:
   - --admin=https://{{ gavel_self.admin }}
   - --ca=/etc/gavel/ca.crt

@@ -24,7 +24,7 @@ save kernel.txt journalctl --dmesg --since "$since"
 save cluster.json gavel cluster status "$data" --json
 save status.json gavel status --json --admin "$data" \
     --token-file /etc/gavel/metrics.token --ca /etc/gavel/ca.crt
-save flight-recorder.txt gavel postmortem "$data"
+save flight-recorder.txt gavel node postmortem "$data"
 save tuning.txt gavel-tune report --config /etc/gavel/gavel.toml
 save files.txt ls -lR "$data" /etc/gavel
 save disks.txt df -hT

@@ -1,4 +1,4 @@
-//! Plans the requests of `gavel venue define` and `gavel venue bands`.
+//! Plans the requests that change a symbol's definition, and those of `gavel venue bands`.
 //!
 //! Unlike other plans, these need only one symbol's settings. So they work while the shadow is
 //! behind, and under matching rules that have no reference data.

@@ -13,7 +13,6 @@ use super::venue_file::{self, FileVerb};
 use super::{Answer, call, post, print, read, send};
 use crate::limits::LimitArgs;
 use crate::outcome::Outcome;
-use crate::steer::{self, SteerArgs};
 use anyhow::{Context, Result, ensure};
 use gavel_api::client::encode;
 use gavel_api::model::QuoteLimits;
@@ -101,10 +100,6 @@ pub(crate) enum VenueVerb {
     KillSwitch(KillVerb),
     /// Cancel live orders without blocking new ones.
     MassCancel(ScopedArgs),
-    /// Administer the venue through the order port: symbols, phases, price bands, risk limits,
-    /// kill switches.
-    #[command(hide = true)]
-    Steer(SteerArgs),
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -178,7 +173,6 @@ pub(crate) fn run(verb: &VenueVerb) -> Result<Outcome> {
         }
         V::KillSwitch(KillVerb::List(args)) => args.read("kill_switch", print::kill_switches),
         V::MassCancel(args) => post(&args.change, "mass_cancel", json!(args.scope())),
-        V::Steer(args) => steer::run(args),
     }
 }
 

@@ -122,7 +122,7 @@ fn restart(node: &mut PrivateNode) {
 fn a_symbol_moves_under_load_while_movers_and_primaries_die() {
     let dir = folder();
     let line = succeed(
-        gavel("drill move --moves 4 --rate 50 --faults --json")
+        gavel("lab drill move --moves 4 --rate 50 --faults --json")
             .current_dir(&dir)
             .env("TMPDIR", dir.path()),
     );

@@ -36,12 +36,12 @@ fn keys_and_revisions_come_back_from_a_backup_and_from_the_last_survivor() {
     assert!(succeeds(dir.path(), "cluster verify node-1"));
     let audit = std::fs::read_to_string(dir.path().join("node-1/audit.jsonl")).unwrap();
     assert!(audit.contains("POST /admin/verify"), "a node without an admin API audits: {audit}");
-    assert!(succeeds(dir.path(), "backup node-1 backup"));
+    assert!(succeeds(dir.path(), "data backup node-1 backup"));
     drop(directory);
 
     let restored = folder();
     let survivor = folder();
-    let line = format!("restore backup {}/node-1", restored.path().display());
+    let line = format!("data restore backup {}/node-1", restored.path().display());
     assert!(succeeds(dir.path(), &line));
     assert!(succeeds(dir.path(), "cluster alone node-1 --name private"));
     // A start with the old list of peers reaches none of them, and must not put the node back into

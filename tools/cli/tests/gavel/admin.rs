@@ -156,11 +156,12 @@ fn a_planned_switchover_follows_the_runbook() {
 fn the_api_and_the_control_socket_share_their_checks_and_their_audit_trail() {
     let cluster = Cluster::start();
     let all = &[1, 2, 3];
-    let (primary, _) = cluster.change(all, "venue define 77 --tick 0.5 --price-max 100");
+    let (primary, _) =
+        cluster.change(all, "venue instrument add NEW --id 77 --tick 0.5 --price-max 100");
     cluster.change(all, "venue bands 77 --low 10 --high 20");
     cluster.change(all, "venue phase 77 opening-auction");
     cluster.change(all, "venue bands 77 --high 30");
-    cluster.until(&[primary % 3 + 1], "venue symbol 77", |_, symbol| {
+    cluster.until(&[primary % 3 + 1], "venue instrument show 77", |_, symbol| {
         let bands = &symbol["bands"];
         symbol["phase"] == "opening_auction" && bands["low"] == "10" && bands["high"] == "30"
     });
@@ -246,15 +247,18 @@ fn limits_are_merged_and_names_cannot_steer_the_terminal() {
         let output = gavel(dir.path(), &args);
         (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
     };
-    assert_eq!(run("kill-switch on").0, 2, "the scope has no default");
-    assert_eq!(run("kill-switch on --symbol 2").0, 1);
-    assert_eq!(run("kill-switch on --symbol 1 --reason A\u{1b}[2J\nB").0, 0);
-    for verb in ["status", "top", "symbols", "kill-switch list", "audit"] {
+    assert_eq!(run("venue kill-switch on").0, 2, "the scope has no default");
+    assert_eq!(run("venue kill-switch on --symbol 2").0, 1);
+    assert_eq!(run("venue kill-switch on --symbol 1 --reason A\u{1b}[2J\nB").0, 0);
+    for verb in ["status", "top", "venue instrument show", "venue kill-switch list", "node audit"] {
         let (_, text) = run(verb);
         assert!(text.contains(r"A\u001b[2J\nB") && !text.contains('\u{1b}'), "{verb}: {text}");
     }
-    assert_eq!((run("limits 7 --qty-max 500").0, run("limits 7 --collar 1.5").0), (0, 0));
-    let (_, table) = run("limits");
+    assert_eq!(
+        (run("venue limits 7 --qty-max 500").0, run("venue limits 7 --collar 1.5").0),
+        (0, 0)
+    );
+    let (_, table) = run("venue limits");
     let row: Vec<_> = table.lines().nth(1).unwrap().split_whitespace().take(5).collect();
     assert_eq!(row, ["7", "500", "-", "-", "1.5"]);
 }
@@ -304,7 +308,7 @@ fn commands_that_need_a_stopped_member_are_refused_and_its_survivor_backs_up_wit
     crate::venue::trade(addrs[0], "buy 1 @ 5");
     crate::venue::wait("node 1 is current", || {
         let _ = std::fs::remove_dir_all(venue.path("sound"));
-        venue.attempt("backup nodes/node-1 sound").0 == 0
+        venue.attempt("data backup nodes/node-1 sound").0 == 0
     });
     let noted = gavel_history::backup::last_made(&venue.path("nodes/node-1"));
     cluster.kill(addrs[2]).unwrap();
@@ -321,8 +325,8 @@ fn commands_that_need_a_stopped_member_are_refused_and_its_survivor_backs_up_wit
     }
     cluster.kill(addrs[1]).unwrap();
     crate::venue::wait("node 1 is alone", || venue.attempt("cluster status nodes/node-1").0 == 1);
-    assert!(venue.json(1, "backup nodes/node-1 cut-off")["stale"].is_string());
-    venue.json(0, "backup nodes/node-1 accepted --allow-stale");
+    assert!(venue.json(1, "data backup nodes/node-1 cut-off")["stale"].is_string());
+    venue.json(0, "data backup nodes/node-1 accepted --allow-stale");
     assert_eq!(gavel_history::backup::last_made(&venue.path("nodes/node-1")), noted);
     venue.refuses(2, "cluster promote nodes/node-1 2", "does not lead");
 }
@@ -348,15 +352,15 @@ fn orders_that_a_replaced_primary_cut_off_are_listed_with_their_session() {
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
     std::fs::create_dir(venue.path("data/orphans")).unwrap();
     std::fs::write(venue.path("data/orphans/a.gvo"), &bytes).unwrap();
-    let listed = venue.json(0, "journal orphans data");
+    let listed = venue.json(0, "data journal orphans data");
     assert_eq!(listed["lost"], 1, "{listed}");
     assert_eq!(listed["requests"][0]["logged_at"], kept.stamp.index.0);
     assert_eq!(listed["requests"][1]["body"]["qty"], 7);
-    let said = crate::gavel(&venue.path(""), &["journal", "orphans", "data"]).stdout;
+    let said = crate::gavel(&venue.path(""), &["data", "journal", "orphans", "data"]).stdout;
     assert!(String::from_utf8(said).unwrap().contains("acknowledged (7 ACME)"), "{listed}");
     assert!(listed["requests"][1]["uuid"].is_string(), "{listed}");
     std::fs::write(venue.path("data/orphans/b.gvo"), &bytes[1..]).unwrap();
-    assert_eq!(venue.json(1, "journal orphans data")["lost"], 1);
+    assert_eq!(venue.json(1, "data journal orphans data")["lost"], 1);
 }
 
 #[test]

@@ -276,7 +276,7 @@ fn an_archive_that_begins_late_and_fails_at_first_gets_all_log_that_was_held_for
     let events = text(&venue, "data orders archive");
     assert_eq!(columns(&events, "event,price"), ["NEWO,77"]);
     wait("the held snapshots are removed", || {
-        venue.json(0, "snapshot inspect data")["snapshots"].as_array().unwrap().len() == 1
+        venue.json(0, "data snapshot inspect data")["snapshots"].as_array().unwrap().len() == 1
     });
 }
 
@@ -453,10 +453,10 @@ fn a_restored_copy_continues_the_archive_only_as_the_venue() {
     let mut node = venue.node("data");
     trade(node.addr(), "sell 9 @ 99 gtc");
     node.stop().unwrap();
-    venue.json(0, "backup data backup");
+    venue.json(0, "data backup data backup");
     for (flag, archived) in [("", 0), (" --as-venue", 1)] {
         fs::remove_dir_all(node.data()).unwrap();
-        venue.json(0, &format!("restore backup data --open{flag}"));
+        venue.json(0, &format!("data restore backup data --open{flag}"));
         node.restart().and_then(|()| node.wait_ready()).unwrap();
         trade(node.addr(), "buy 1 @ 99");
         let issues = venue.attempt("status --admin data").1["findings"].to_string();

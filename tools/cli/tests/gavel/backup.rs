@@ -49,7 +49,7 @@ fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_los
     venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
     buy(&mut client, 2);
     let made = std::thread::scope(|scope| {
-        let backup = scope.spawn(|| venue.json(0, "backup data backup"));
+        let backup = scope.spawn(|| venue.json(0, "data backup data backup"));
         while !backup.is_finished() {
             fill_a_segment(addr);
         }
@@ -58,13 +58,13 @@ fn a_backup_under_load_holds_what_was_acknowledged_and_clients_learn_what_is_los
     buy(&mut client, 3);
     node.kill().unwrap();
     assert!(gavel_history::backup::last_made(node.data()).is_some());
-    let source = venue.json(0, &format!("replay-log data --until {}", made["index"]));
+    let source = venue.json(0, &format!("data state data --until {}", made["index"]));
     assert_eq!(made["digest"], source["node_digest"]);
 
-    venue.refuses(2, "restore backup data", "is not empty");
+    venue.refuses(2, "data restore backup data", "is not empty");
     fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data --open");
-    assert_eq!(venue.json(0, "journal digest data")["node_digest"], made["digest"]);
+    venue.json(0, "data restore backup data --open");
+    assert_eq!(venue.json(0, "data journal digest data")["node_digest"], made["digest"]);
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     // The new log grows past the lost record before the client returns.
     fill_a_segment(addr);
@@ -83,7 +83,7 @@ fn a_backup_on_which_no_node_would_start_is_not_made() {
     let meta = node.data().join("meta");
     let damaged = fs::read_to_string(&meta).unwrap().replace("incarnation ", "incarnation 9");
     fs::write(meta, damaged).unwrap();
-    venue.refuses(1, "backup data backup", "meta: its checksum does not agree");
+    venue.refuses(1, "data backup data backup", "meta: its checksum does not agree");
 }
 
 // SAFETY 16, 18.
@@ -94,11 +94,11 @@ fn a_second_restore_of_one_backup_is_not_taken_for_the_first() {
     let addr = node.addr();
     let mut client = connect(vec![node.addr()]);
     buy(&mut client, 1);
-    venue.json(0, "backup data backup");
+    venue.json(0, "data backup data backup");
     for attempt in 1..=2 {
         node.kill().unwrap();
         fs::remove_dir_all(node.data()).unwrap();
-        venue.json(0, "restore backup data --open");
+        venue.json(0, "data restore backup data --open");
         node.restart().and_then(|()| node.wait_ready()).unwrap();
         if attempt == 1 {
             buy(&mut client, 2);
@@ -117,7 +117,7 @@ fn a_whole_cluster_comes_back_from_one_members_backup() {
     let addrs = cluster.addrs();
     let mut client = connect(cluster.addrs());
     let holds = |node: usize, qty: u64| {
-        let line = format!("replay-log nodes/node-{node} --book 1");
+        let line = format!("data state nodes/node-{node} --book 1");
         wait(&line, || venue.attempt(&line).1["book"]["bids"][0]["qty"] == qty);
     };
     buy(&mut client, 1);
@@ -125,18 +125,18 @@ fn a_whole_cluster_comes_back_from_one_members_backup() {
     venue.snapshot("nodes/node-2", || cluster.signal(addrs[1], Signal::USR1).unwrap());
     buy(&mut client, 2);
     holds(2, 2);
-    venue.json(0, "backup nodes/node-2 backup");
+    venue.json(0, "data backup nodes/node-2 backup");
     // The client sees terms that the backup does not know.
     for _ in 0..2 {
         wait("another node leads", || venue.attempt("cluster transfer nodes").0 == 0);
     }
     buy(&mut client, 3);
     cluster.stop().unwrap();
-    let generation = || venue.json(0, "replay-log nodes/node-3")["term"].as_u64().unwrap() >> 32;
+    let generation = || venue.json(0, "data state nodes/node-3")["term"].as_u64().unwrap() >> 32;
     let old_generation = generation();
     addrs.iter().for_each(|addr| fs::remove_dir_all(cluster.data(*addr).unwrap()).unwrap());
 
-    venue.json(0, "restore backup nodes/node-3 --open");
+    venue.json(0, "data restore backup nodes/node-3 --open");
     addrs.iter().for_each(|addr| cluster.restart(*addr).unwrap());
     assert_eq!(rolled_back(&mut client), 1);
     client.confirm_rollback();
@@ -148,7 +148,9 @@ fn a_whole_cluster_comes_back_from_one_members_backup() {
     }
     (1..=3).for_each(|node| holds(node, 4));
     assert!(generation() > old_generation, "no term of the old cluster is used again");
-    wait("the logs are equal", || venue.attempt("journal diff nodes/node-1 nodes/node-3").0 == 0);
+    wait("the logs are equal", || {
+        venue.attempt("data journal diff nodes/node-1 nodes/node-3").0 == 0
+    });
 }
 
 #[test]
@@ -157,9 +159,9 @@ fn damage_is_refused_and_leaves_nothing_behind() {
     let mut node = venue.node("data");
     trade(node.addr(), "buy 1 @ 5\nbuy 2 @ 5");
     node.stop().unwrap();
-    let made = venue.json(0, "backup data backup");
-    venue.refuses(2, "backup data backup", "is not empty");
-    venue.refuses(2, "restore nowhere new", "no complete backup");
+    let made = venue.json(0, "data backup data backup");
+    venue.refuses(2, "data backup data backup", "is not empty");
+    venue.refuses(2, "data restore nowhere new", "no complete backup");
     let text = fs::read_to_string(venue.path("backup/manifest.json")).unwrap();
     let edited = |from: &str, to| ("manifest.json", text.replace(from, to).into_bytes());
     let segment = "wal-0000000000000001.seg.zst";
@@ -173,18 +175,18 @@ fn damage_is_refused_and_leaves_nothing_behind() {
         let path = venue.path("backup").join(name);
         let good = fs::read(&path).unwrap();
         fs::write(&path, bytes).unwrap();
-        venue.refuses(status, "restore backup new", part);
+        venue.refuses(status, "data restore backup new", part);
         assert!(!venue.path("new").exists());
         fs::write(path, good).unwrap();
     }
-    venue.json(0, "restore backup --check");
+    venue.json(0, "data restore backup --check");
 
     // A block is missing in the middle of the log, so the backup must not just stop there.
     let path = venue.path("data/wal-0000000000000001.seg");
     let mut log = fs::read(&path).unwrap();
     log[4_096..8_192].fill(0);
     fs::write(path, log).unwrap();
-    venue.refuses(2, "backup data new", "durable");
+    venue.refuses(2, "data backup data new", "durable");
     assert!(!venue.path("new").exists());
 
     fs::write(venue.path("data/restore-unfinished"), "").unwrap();
@@ -199,9 +201,9 @@ fn damage_is_refused_and_leaves_nothing_behind() {
     }
     let running = fs::File::open(half("restore-unfinished")).unwrap();
     running.lock().unwrap();
-    venue.refuses(2, "restore backup half", "is running");
+    venue.refuses(2, "data restore backup half", "is running");
     drop(running);
-    venue.json(0, "restore backup half");
+    venue.json(0, "data restore backup half");
     assert_eq!(fs::read_to_string(half("notes")).unwrap(), "mine");
 }
 
@@ -214,12 +216,12 @@ fn a_cursor_that_a_restore_has_undone_is_refused_however_far_the_log_has_grown()
     let newest = || after("0")["cursor"].as_str().unwrap().to_owned();
     trade(node.addr(), "sell 9 @ 5 gtc\nbuy 1 @ 5");
     let kept = newest();
-    venue.json(0, "backup data backup");
+    venue.json(0, "data backup data backup");
     trade(node.addr(), "buy 2 @ 5");
     let lost = newest();
     node.kill().unwrap();
     fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data --open");
+    venue.json(0, "data restore backup data --open");
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     trade(node.addr(), &format!("{}buy 3 @ 5", "orders\n".repeat(30)));
     assert_eq!(after(&lost)["code"], "cursor_rolled_back");
@@ -240,9 +242,9 @@ fn a_backup_tells_the_time_of_its_state_and_whether_it_is_of_a_rehearsal() {
     let mut node = venue.node("data");
     trade(node.addr(), "buy 1 @ 5");
     node.stop().unwrap();
-    let first = venue.json(0, "backup data first");
-    venue.json(0, "restore first copy --open");
-    venue.json(0, "backup copy second");
+    let first = venue.json(0, "data backup data first");
+    venue.json(0, "data restore first copy --open");
+    venue.json(0, "data backup copy second");
     for (backup, is_warned) in [("first", false), ("second", true)] {
         let data = format!("of-{backup}");
         let ended = gavel(&venue.path(""), &["data", "restore", backup, &data, "--as-venue"]);

@@ -53,7 +53,8 @@ fn files(folder: &Path) -> Vec<String> {
 /// Runs all files of a folder: none fails, none is skipped.
 fn all_agree(folder: &Path, at_least: u64) -> Value {
     let files = files(folder);
-    let args: Vec<&str> = ["cases"].into_iter().chain(files.iter().map(String::as_str)).collect();
+    let args: Vec<&str> =
+        ["lab", "cases"].into_iter().chain(files.iter().map(String::as_str)).collect();
     let (status, tally) = gavel_json(folder, &args);
     assert_eq!(status, 0, "{:#}", tally["failures"]);
     assert_eq!((&tally["failed"], &tally["skipped"]), (&json!(0), &json!(0)), "{tally}");
@@ -109,7 +110,7 @@ fn a_case_that_does_not_agree_says_where() {
     let text = "case good\n> NEW 1 B 1@5\n= 5:1/1 | -\n\ncase bad\nneed ioc\n> NEW 1 B 1@5 IOC\n\
         < X 1 2\n\ncase far\nneed warp\n> CANCEL 1\n";
     std::fs::write(dir.path().join("some.txt"), text).unwrap();
-    let (status, tally) = gavel_json(dir.path(), &["cases", "some.txt"]);
+    let (status, tally) = gavel_json(dir.path(), &["lab", "cases", "some.txt"]);
     assert_eq!(status, 1);
     assert_eq!((&tally["passed"], &tally["failed"]), (&json!(1), &json!(1)));
     let failure = json!({
@@ -119,7 +120,7 @@ fn a_case_that_does_not_agree_says_where() {
     assert_eq!(tally["failures"], json!([failure]));
     assert_eq!(tally["skips"], json!([{ "file": "some.txt", "case": "far", "need": "warp" }]));
     assert_eq!((&tally["skipped"], &tally["unsupported"]), (&json!(1), &json!(["warp"])));
-    let output = gavel(dir.path(), &["cases", "some.txt"]);
+    let output = gavel(dir.path(), &["lab", "cases", "some.txt"]);
     let said = String::from_utf8(output.stdout).unwrap();
     for line in ["FAILED some.txt:7: bad", "  - X 1 2", "  + X 1 1", "unsupported: warp"] {
         assert!(said.contains(line), "{line} in {said}");
@@ -140,11 +141,11 @@ fn an_unreadable_case_file_gives_status_2() {
         ("bytes.txt", "bytes.txt:2: a price is not \"ÿ\""),
         ("gone.txt", "gone.txt"),
     ] {
-        let (status, answer) = gavel_json(dir.path(), &["cases", file]);
+        let (status, answer) = gavel_json(dir.path(), &["lab", "cases", file]);
         assert_eq!(status, 2);
         assert!(answer["error"].as_str().unwrap().contains(said), "{answer}");
     }
-    assert_eq!(gavel(dir.path(), &["cases"]).status.code(), Some(2));
+    assert_eq!(gavel(dir.path(), &["lab", "cases"]).status.code(), Some(2));
 }
 
 #[test]
@@ -152,7 +153,7 @@ fn a_case_file_may_have_another_encoding_and_line_ends() {
     let dir = place();
     let text = "\u{feff}case a\r\n> NEW 1 B 5@100 # five\r\n= 100:5/1 | -\r\n";
     std::fs::write(dir.path().join("other.txt"), text).unwrap();
-    let (status, tally) = gavel_json(dir.path(), &["cases", "other.txt"]);
+    let (status, tally) = gavel_json(dir.path(), &["lab", "cases", "other.txt"]);
     assert_eq!((status, &tally["passed"]), (0, &json!(1)), "{tally}");
 }
 
@@ -163,7 +164,7 @@ fn conventions_may_be_chosen() {
         > NEW 3 S 1@100\n< T 2 3 1@100\n";
     std::fs::write(dir.path().join("some.txt"), text).unwrap();
     let run = |with: &[&str]| {
-        let args = ["cases", "some.txt"].iter().chain(with).copied();
+        let args = ["lab", "cases", "some.txt"].iter().chain(with).copied();
         gavel_json(dir.path(), &args.collect::<Vec<_>>())
     };
     assert_eq!(run(&[]).0, 0);
@@ -178,9 +179,9 @@ fn conventions_may_be_chosen() {
 #[test]
 fn the_conventions_are_listed() {
     let dir = place();
-    let (status, listed) = gavel_json(dir.path(), &["cases", "--list"]);
+    let (status, listed) = gavel_json(dir.path(), &["lab", "cases", "--list"]);
     assert_eq!((status, listed["conventions"].as_array().map(Vec::len)), (0, Some(9)));
-    let output = gavel(dir.path(), &["cases", "--list"]);
+    let output = gavel(dir.path(), &["lab", "cases", "--list"]);
     let said = String::from_utf8(output.stdout).unwrap();
     assert!(said.contains("iceberg_keeps_place") && said.contains("Gavel:"), "{said}");
     let output = gavel(dir.path(), &["lab", "--help"]);
@@ -191,8 +192,8 @@ fn the_conventions_are_listed() {
 fn cases_that_were_all_skipped_do_not_agree() {
     let dir = place();
     std::fs::write(dir.path().join("far.txt"), "case far\nneed warp\n> WARP 1\n").unwrap();
-    let (status, tally) = gavel_json(dir.path(), &["cases", "far.txt"]);
+    let (status, tally) = gavel_json(dir.path(), &["lab", "cases", "far.txt"]);
     assert_eq!((status, &tally["skipped"]), (2, &json!(1)), "{tally}");
-    let listed = gavel(dir.path(), &["cases", "--list", "far.txt"]);
+    let listed = gavel(dir.path(), &["lab", "cases", "--list", "far.txt"]);
     assert_eq!(listed.status.code(), Some(2), "files are not passed over");
 }

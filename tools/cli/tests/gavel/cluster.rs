@@ -153,7 +153,7 @@ fn a_cluster_that_was_stopped_goes_on_with_its_log() {
         assert_eq!(orders.len(), 3, "{ready}");
         if round == 0 {
             let nodes = orders.join(",");
-            let script = ["replay", "script.csv", "--book", "book.csv", "--levels", "2"];
+            let script = ["lab", "replay", "script.csv", "--book", "book.csv", "--levels", "2"];
             let (status, report) =
                 gavel_json(dir.path(), &[&script[..], &["--connect", &nodes]].concat());
             assert_eq!(status, 0, "{report}");
@@ -171,7 +171,7 @@ fn a_cluster_that_was_stopped_goes_on_with_its_log() {
         let data = data.to_str().unwrap();
         let config = config.to_str().unwrap();
         let (status, report) =
-            gavel_json(dir.path(), &["journal", "digest", data, "--config", config]);
+            gavel_json(dir.path(), &["data", "journal", "digest", data, "--config", config]);
         assert_eq!(status, 0, "{report}");
         report
     };

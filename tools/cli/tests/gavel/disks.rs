@@ -79,7 +79,7 @@ fn an_old_image_elects_nobody_with_a_restarted_standby_and_joins_again_by_itself
     advice(&own, "old_copy");
     nodes.restart(primary).unwrap();
     heal(dir, &nodes);
-    let book = crate::gavel_json(dir, &["replay-log", own.to_str().unwrap(), "--book", "1"]).1;
+    let book = crate::gavel_json(dir, &["data", "state", own.to_str().unwrap(), "--book", "1"]).1;
     assert_eq!(book["book"]["bids"][0]["qty"], 55, "all ten orders are there");
 }
 
@@ -311,7 +311,7 @@ fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_t
         nodes.restart(addr).unwrap();
     }
     heal(dir, &nodes);
-    let book = crate::gavel_json(dir, &["replay-log", "nodes/node-3", "--book", "1"]).1;
+    let book = crate::gavel_json(dir, &["data", "state", "nodes/node-3", "--book", "1"]).1;
     assert_eq!(book["book"]["bids"][0]["qty"], 6 + 10, "the survivor's orders are there");
 }
 
@@ -328,7 +328,8 @@ fn verify_finds_a_rotten_block_on_a_running_standby_and_the_node_repairs_it() {
     let segment = own.join("wal-0000000000000001.seg");
     let log = std::fs::OpenOptions::new().write(true).open(segment).unwrap();
     log.write_all_at(b"rot", 4_096 + 40).unwrap();
-    let journal = || gavel(dir, &["journal", "verify", own.to_str().unwrap()]).status.success();
+    let journal =
+        || gavel(dir, &["data", "journal", "verify", own.to_str().unwrap()]).status.success();
     assert_eq!(operate(dir, "verify nodes --wait 30")["found_damage"], serde_json::json!([id]));
     wait("the files that a start needs are sound", &mut || journal().then_some(()));
 }

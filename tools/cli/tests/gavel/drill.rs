@@ -11,7 +11,7 @@ use std::process::Command;
 const FAST: [&str; 6] = ["--heartbeat-ms", "10", "--election-ms", "80", "--lease-ms", "60"];
 
 fn drill(dir: &Path, args: &[&str]) -> (i32, serde_json::Value) {
-    let common = ["drill", "failover", "--config", "small.toml", "--rate", "1000"];
+    let common = ["lab", "drill", "failover", "--config", "small.toml", "--rate", "1000"];
     gavel_json(dir, &[&common[..], args].concat())
 }
 
@@ -69,7 +69,8 @@ fn a_partition_drill_names_the_missing_tool_or_permission() {
     let refusal = || {
         let mut command = Command::new(env!("CARGO_BIN_EXE_gavel"));
         command.current_dir(dir.path()).env("PATH", &tools);
-        let output = command.args(["drill", "failover", "--kill", "partition"]).output().unwrap();
+        let output =
+            command.args(["lab", "drill", "failover", "--kill", "partition"]).output().unwrap();
         assert_eq!(output.status.code(), Some(2));
         String::from_utf8(output.stderr).unwrap()
     };
@@ -88,7 +89,7 @@ fn a_partition_drill_names_the_missing_tool_or_permission() {
 #[test]
 fn a_cluster_keeps_its_primary_beside_busy_threads() {
     let dir = place();
-    let args = "drill steady --config small.toml --seconds 2 --election-ms 600 --lease-ms 200";
+    let args = "lab drill steady --config small.toml --seconds 2 --election-ms 600 --lease-ms 200";
     let (status, report) = gavel_json(dir.path(), &args.split(' ').collect::<Vec<_>>());
     assert_eq!((status, &report["false_failovers"]), (0, &0.into()), "{report}");
     assert!(report["answered"].as_u64().unwrap() > 500, "{report}");

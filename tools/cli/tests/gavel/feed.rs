@@ -332,7 +332,7 @@ fn a_member_of_a_replaced_history_serves_no_reader() {
     addrs[..2].iter().for_each(|addr| cluster.signal(*addr, gavel_lab::Signal::CONT).unwrap());
     cluster.restart(addrs[2]).unwrap();
     crate::disks::advice(&venue.path("nodes/node-1"), "two_histories");
-    let refusal = venue.json(1, "book 1 --admin nodes/node-1");
+    let refusal = venue.json(1, "venue book 1 --admin nodes/node-1");
     assert!(refusal.to_string().contains("two_histories"), "{refusal}");
     let request = [name.as_bytes(), &1_u64.to_be_bytes()[..], &1_u16.to_be_bytes()[..]].concat();
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();

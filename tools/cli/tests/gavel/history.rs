@@ -15,16 +15,16 @@ fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
     let mut node = venue.node("data");
     let script = b"buy 10 @ 99\nreplace 1 12 @ 99.25\nsell 5 @ 99\ncancel 1\nbuy 1 @ 9.1\n";
     assert_eq!(trade_with(node.addr(), &[], script).0, 1);
-    let life = venue.json(0, "trace --cl-ord-id 1 data");
+    let life = venue.json(0, "data trace --cl-ord-id 1 data");
     assert_eq!(kinds(&life), ["new", "replaced", "trade", "canceled"]);
     assert_eq!(life["steps"][2]["record"]["body"]["side"], "Sell");
-    let by_id = format!("trace {} data", life["steps"][0]["order_id"]);
+    let by_id = format!("data trace {} data", life["steps"][0]["order_id"]);
     assert_eq!(venue.json(0, &by_id)["steps"], life["steps"]);
-    assert_eq!(kinds(&venue.json(0, "trace --cl-ord-id 3 data")), ["rejected"]);
-    assert!(kinds(&venue.json(1, "trace 777 data")).is_empty());
+    assert_eq!(kinds(&venue.json(0, "data trace --cl-ord-id 3 data")), ["rejected"]);
+    assert!(kinds(&venue.json(1, "data trace 777 data")).is_empty());
 
     let until = |step: usize| {
-        format!("replay-log data --book ACME --until {}", life["steps"][step]["index"])
+        format!("data state data --book ACME --until {}", life["steps"][step]["index"])
     };
     let level =
         |price, qty: u64| json!([{ "price": price, "qty": qty, "qty_decimal": qty.to_string() }]);
@@ -32,8 +32,8 @@ fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
     for (step, bids) in books.iter().enumerate() {
         assert_eq!(venue.json(0, &until(step))["book"]["bids"], *bids);
     }
-    venue.refuses(2, "replay-log data --until 99999", "the log ends at record");
-    venue.refuses(2, "replay-log data --book 9", "no symbol 9");
+    venue.refuses(2, "data state data --until 99999", "the log ends at record");
+    venue.refuses(2, "data state data --book 9", "no symbol 9");
 
     wait("the first segment is recycled", || {
         venue.snapshot("data", || node.signal(Signal::USR1).unwrap());
@@ -50,12 +50,12 @@ fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
     std::fs::copy(&own, venue.path("data/rep-f000000000000000.gvf")).unwrap();
     std::fs::rename(&own, venue.path("data/rep-f000000000000001.gvf")).unwrap();
     assert_eq!(venue.json(0, &by_id)["steps"], stored["steps"], "fetched reports count once");
-    venue.refuses(2, &until(0), "restore an older backup");
-    venue.json(0, "snapshot verify data");
+    venue.refuses(2, &until(0), "data restore an older backup");
+    venue.json(0, "data snapshot verify data");
     // Where the tests run as root, the directory now belongs to a service's user.
     let _ = std::os::unix::fs::chown(venue.path("data"), Some(1), None);
-    let digest = venue.json(0, "journal digest data");
-    assert_eq!(venue.json(0, "replay-log data")["node_digest"], digest["node_digest"]);
+    let digest = venue.json(0, "data journal digest data");
+    assert_eq!(venue.json(0, "data state data")["node_digest"], digest["node_digest"]);
 }
 
 #[test]
@@ -63,10 +63,10 @@ fn a_shorter_log_is_equal_and_a_fork_is_found_at_its_first_record() {
     let venue = Venue::new();
     let mut node = venue.node("a");
     trade(node.addr(), "buy 1 @ 5");
-    let index = venue.json(0, "backup a backup")["index"].as_u64().unwrap();
+    let index = venue.json(0, "data backup a backup")["index"].as_u64().unwrap();
     trade(node.addr(), "buy 2 @ 5");
-    venue.json(0, "restore backup b --open");
-    for line in ["journal diff a b", "journal diff b a"] {
+    venue.json(0, "data restore backup b --open");
+    for line in ["data journal diff a b", "data journal diff b a"] {
         assert_eq!(venue.json(0, line)["to"], index);
     }
     node.stop().unwrap();
@@ -75,12 +75,12 @@ fn a_shorter_log_is_equal_and_a_fork_is_found_at_its_first_record() {
     }
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     trade(node.addr(), "buy 3 @ 5");
-    let difference = &venue.json(1, "journal diff old a")["difference"];
+    let difference = &venue.json(1, "data journal diff old a")["difference"];
     assert_eq!(
         (&difference["index"], &difference["b"]["kind"]),
         (&json!(index + 1), &json!("start"))
     );
-    venue.refuses(2, "journal diff a backup", "holds no log");
+    venue.refuses(2, "data journal diff a backup", "holds no log");
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn a_member_that_joined_by_a_snapshot_names_what_it_lacks_and_does_not_blame_its
     addrs.iter().for_each(|addr| nodes.restart(*addr).unwrap());
     let mut index = None;
     wait("a snapshot is installed", || {
-        let listed = venue.attempt(&format!("snapshot inspect {data}")).1;
+        let listed = venue.attempt(&format!("data snapshot inspect {data}")).1;
         index = listed["snapshots"][0]["index"].as_u64();
         index.is_some()
     });

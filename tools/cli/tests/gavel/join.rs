@@ -57,7 +57,8 @@ fn wait(what: &str, is_so: &mut dyn FnMut() -> bool) {
 
 /// The newest snapshot of a directory.
 fn newest(dir: &Path, data: &Path) -> Option<Value> {
-    let (status, report) = gavel_json(dir, &["snapshot", "inspect", data.to_str().unwrap()]);
+    let (status, report) =
+        gavel_json(dir, &["data", "snapshot", "inspect", data.to_str().unwrap()]);
     report["snapshots"].get(0).filter(|_| status == 0).cloned()
 }
 
@@ -107,12 +108,12 @@ fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
         let node = node.to_str().unwrap();
         let config = config.to_str().unwrap();
         let (status, report) =
-            gavel_json(dir.path(), &["journal", "digest", node, "--config", config]);
+            gavel_json(dir.path(), &["data", "journal", "digest", node, "--config", config]);
         assert_eq!(status, 0, "{report}");
         report["book_digest"].clone()
     };
     let first_record = |node: &Path| {
-        let records = gavel(dir.path(), &["journal", "cat", node.to_str().unwrap()]).stdout;
+        let records = gavel(dir.path(), &["data", "journal", "cat", node.to_str().unwrap()]).stdout;
         let first = String::from_utf8(records).unwrap();
         first.split_whitespace().next().unwrap().parse::<u64>().unwrap()
     };
@@ -152,7 +153,7 @@ fn a_single_node_becomes_a_cluster_and_loses_nothing() {
     alone.stop().unwrap();
     let log = data[1].to_str().unwrap();
     let (status, report) =
-        gavel_json(dir.path(), &["journal", "digest", log, "--config", "small.toml"]);
+        gavel_json(dir.path(), &["data", "journal", "digest", log, "--config", "small.toml"]);
     assert_eq!(status, 0, "{report}");
 
     for addr in cluster.addrs() {

@@ -38,7 +38,7 @@ fn change(dir: &Path, number: u64, change: impl FnOnce(&mut Vec<u8>)) {
 
 /// The records that `cat` prints, as JSON.
 fn cat(dir: &Path, name: &str, more: &[&str]) -> Vec<Value> {
-    let output = gavel(dir, &[&["journal", "cat", name, "--json"], more].concat());
+    let output = gavel(dir, &[&["data", "journal", "cat", name, "--json"], more].concat());
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
     let text = String::from_utf8(output.stdout).unwrap();
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
@@ -48,7 +48,9 @@ fn cat(dir: &Path, name: &str, more: &[&str]) -> Vec<Value> {
 fn an_empty_range_of_records_is_reported() {
     let dir = place();
     copy(dir.path(), "one_block");
-    let ask = |more: &[&str]| gavel(dir.path(), &[&["journal", "cat", "one_block"], more].concat());
+    let ask = |more: &[&str]| {
+        gavel(dir.path(), &[&["data", "journal", "cat", "one_block"], more].concat())
+    };
     for (more, status, said) in [
         (&["--from", "900"][..], 0, "the log ends with record 5"),
         (&["--session", "77"], 0, "no record of session 77"),
@@ -59,7 +61,7 @@ fn an_empty_range_of_records_is_reported() {
         assert_eq!(output.status.code(), Some(status), "{text}");
         assert!(output.stdout.is_empty() && text.contains(said), "{text}");
     }
-    let (status, answer) = gavel_json(dir.path(), &["journal", "ls", "small.toml"]);
+    let (status, answer) = gavel_json(dir.path(), &["data", "journal", "ls", "small.toml"]);
     assert_eq!(status, 2);
     assert!(answer["error"].as_str().unwrap().contains("is not a directory"), "{answer}");
 }
@@ -87,15 +89,15 @@ fn every_log_of_version_1_is_listed_read_counted_and_agrees() {
     for (name, records, expected) in cases {
         let place = copy(dir.path(), name);
         let before = content(&place);
-        let (status, listed) = gavel_json(dir.path(), &["journal", "ls", name]);
+        let (status, listed) = gavel_json(dir.path(), &["data", "journal", "ls", name]);
         assert_eq!((status, states(&listed)), (0, expected.to_vec()), "{name}: {listed}");
         assert_eq!(listed["last_index"], records, "{name}");
         assert_eq!(listed["segment_bytes"], 8_192);
         let printed = cat(dir.path(), name, &[]);
         assert_eq!(indexes(&printed), (1..=records).collect::<Vec<_>>(), "{name}");
-        let (status, counted) = gavel_json(dir.path(), &["journal", "stats", name]);
+        let (status, counted) = gavel_json(dir.path(), &["data", "journal", "stats", name]);
         assert_eq!((status, &counted["records"]), (0, &Value::from(records)), "{name}");
-        let (status, verified) = gavel_json(dir.path(), &["journal", "verify", name]);
+        let (status, verified) = gavel_json(dir.path(), &["data", "journal", "verify", name]);
         assert_eq!((status, &verified["agrees"]), (0, &Value::from(true)), "{verified}");
         let cut = verified["starts"][0]["cut"].as_str();
         assert_eq!(cut.is_some(), name == "torn", "{verified}");
@@ -116,7 +118,7 @@ fn records_are_chosen_by_index_and_session() {
     for field in ["term", "time", "time_ns", "kind", "client_seq", "body"] {
         assert!(!one[0][field].is_null(), "{field} in {}", one[0]);
     }
-    let output = gavel(dir.path(), &["journal", "cat", "segments", "--to", "2"]);
+    let output = gavel(dir.path(), &["data", "journal", "cat", "segments", "--to", "2"]);
     let text = String::from_utf8(output.stdout).unwrap();
     assert_eq!(text.lines().count(), 2, "{text}");
     assert!(text.contains("1970-01-01T00:00:00.000001000Z"), "{text}");
@@ -212,13 +214,13 @@ fn a_damaged_log_is_reported_and_its_readable_records_are_printed() {
         let place = copy(dir.path(), "segments");
         done(&place);
         let before = content(&place);
-        let (status, verified) = gavel_json(dir.path(), &["journal", "verify", "segments"]);
+        let (status, verified) = gavel_json(dir.path(), &["data", "journal", "verify", "segments"]);
         assert_eq!((status, &verified["agrees"]), (1, &Value::from(false)), "{what}: {verified}");
         let refusal = verified["starts"][0]["refusal"].as_str().unwrap();
         for part in *said {
             assert!(refusal.contains(part), "{what}: {refusal}");
         }
-        let output = gavel(dir.path(), &["journal", "verify", "segments"]);
+        let output = gavel(dir.path(), &["data", "journal", "verify", "segments"]);
         let text = String::from_utf8(output.stdout).unwrap();
         assert_eq!(output.status.code(), Some(1));
         assert!(text.contains(said[0]) && text.ends_with("DAMAGED\n"), "{what}: {text}");
@@ -226,9 +228,9 @@ fn a_damaged_log_is_reported_and_its_readable_records_are_printed() {
         let listed: Vec<_> = readable.iter().filter(|index| read.contains(index)).collect();
         assert_eq!(listed.len(), readable.len(), "{what}: {read:?}");
         assert!(read.is_sorted_by(|one, other| one < other), "{what}: {read:?}");
-        let (status, listed) = gavel_json(dir.path(), &["journal", "ls", "segments"]);
+        let (status, listed) = gavel_json(dir.path(), &["data", "journal", "ls", "segments"]);
         assert_eq!((status, listed["refusal"].is_string()), (0, true), "{what}: {listed}");
-        let (status, counted) = gavel_json(dir.path(), &["journal", "stats", "segments"]);
+        let (status, counted) = gavel_json(dir.path(), &["data", "journal", "stats", "segments"]);
         assert_eq!((status, &counted["records"]), (0, &Value::from(read.len())), "{what}");
         assert_eq!(content(&place), before, "{what}: nothing is changed");
     }
@@ -240,7 +242,7 @@ fn segments_that_are_used_again_are_not_read_as_new() {
     copy(dir.path(), "recycled");
     let read = indexes(&cat(dir.path(), "recycled", &[]));
     assert_eq!(read, (25..=35).collect::<Vec<_>>()[read.len().abs_diff(11)..], "{read:?}");
-    let (status, verified) = gavel_json(dir.path(), &["journal", "verify", "recycled"]);
+    let (status, verified) = gavel_json(dir.path(), &["data", "journal", "verify", "recycled"]);
     assert_eq!(status, 1, "without its snapshot it cannot be served: {verified}");
     assert!(verified["starts"][0]["refusal"].as_str().unwrap().contains("no snapshot"));
 }
@@ -251,7 +253,7 @@ fn a_directory_without_a_log_is_not_reported_as_damaged() {
     std::fs::create_dir(dir.path().join("bare")).unwrap();
     for verb in ["ls", "cat", "verify", "stats"] {
         for (name, said) in [("bare", "holds no log"), ("nowhere", "nowhere")] {
-            let output = gavel(dir.path(), &["journal", verb, name]);
+            let output = gavel(dir.path(), &["data", "journal", verb, name]);
             assert_eq!(output.status.code(), Some(2), "{verb} {name}");
             let text = String::from_utf8(output.stderr).unwrap();
             assert!(text.contains(said), "{verb} {name}: {text}");
@@ -267,19 +269,31 @@ fn the_log_of_a_node_that_was_killed_reads_as_it_ran_from_every_snapshot() {
     let small = std::fs::read_to_string(dir.path().join("small.toml")).unwrap();
     let often = format!("{small}[snapshots]\nevery_records = 100\n");
     std::fs::write(dir.path().join("often.toml"), often).unwrap();
-    let storm = ["storm", "--kills", "2", "--seed", "7", "--spell-ms", "1000", "--sessions", "2"];
+    let storm = [
+        "lab",
+        "drill",
+        "crash",
+        "--kills",
+        "2",
+        "--seed",
+        "7",
+        "--spell-ms",
+        "1000",
+        "--sessions",
+        "2",
+    ];
     let more = ["--config", "often.toml", "--data", "log"];
     let (status, report) = gavel_json(dir.path(), &[&storm[..], &more[..]].concat());
     assert_eq!(status, 0, "{report}");
     // On a busy machine every node may have been killed before its first snapshot.
     run_until_snapshot(dir.path(), "often.toml");
-    let (status, verified) = gavel_json(dir.path(), &["journal", "verify", "log"]);
+    let (status, verified) = gavel_json(dir.path(), &["data", "journal", "verify", "log"]);
     assert_eq!(status, 0, "{verified}");
     let starts = verified["starts"].as_array().unwrap();
     assert!(starts.iter().all(|start| start["snapshot"].is_u64()), "{verified}");
     let last = starts[0]["last_index"].as_u64().unwrap();
     assert!(starts.iter().all(|start| start["last_index"] == last), "{verified}");
-    let (status, counted) = gavel_json(dir.path(), &["journal", "stats", "log"]);
+    let (status, counted) = gavel_json(dir.path(), &["data", "journal", "stats", "log"]);
     assert_eq!((status, counted["last_index"].as_u64()), (0, Some(last)), "{counted}");
     let kinds = counted["kinds"].as_object().unwrap();
     assert!(kinds["new"].as_u64().unwrap() > 100, "{counted}");
@@ -290,7 +304,7 @@ fn the_log_of_a_node_that_was_killed_reads_as_it_ran_from_every_snapshot() {
     assert_eq!(all.len() as u64, sum);
     assert!(all.iter().any(|record| record["body"]["ord_type"] == "Limit"), "{}", all[9]);
     let (_, digest) =
-        gavel_json(dir.path(), &["journal", "digest", "log", "--config", "often.toml"]);
+        gavel_json(dir.path(), &["data", "journal", "digest", "log", "--config", "often.toml"]);
     assert_eq!(digest["last_index"].as_u64(), Some(last));
     assert_eq!(digest["book_digest"], report["book_digest"]);
     // Recovery cannot fall back to a snapshot whose header is damaged.
@@ -299,7 +313,7 @@ fn the_log_of_a_node_that_was_killed_reads_as_it_ran_from_every_snapshot() {
     let mut bytes = std::fs::read(&path).unwrap();
     bytes[40] ^= 1;
     std::fs::write(&path, bytes).unwrap();
-    let (status, verified) = gavel_json(dir.path(), &["journal", "verify", "log"]);
+    let (status, verified) = gavel_json(dir.path(), &["data", "journal", "verify", "log"]);
     assert_eq!((status, &verified["agrees"]), (1, &Value::from(false)), "{verified}");
     assert_eq!(verified["snapshots_damaged"][0]["snapshot"], newest, "{verified}");
 }

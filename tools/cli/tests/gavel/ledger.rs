@@ -10,7 +10,7 @@ use gavel_client::{TransferError, TransferId, TransferRequest};
 use gavel_lab::Signal;
 use gavel_lab::node::PrivateNode;
 use gavel_types::Account;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::assert_matches;
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -71,8 +71,8 @@ fn the_manuals_walk_and_its_table_go_through() {
     ends(&venue, "transfer fees 7 150 USD --id sweep", "done");
     assert_eq!(rows(&venue, "balances --account 7"), ["7,USD,200.5,0,0,200.5,"]);
     node.stop().unwrap();
-    let log =
-        String::from_utf8(gavel(&venue.path(""), &["journal", "cat", "data"]).stdout).unwrap();
+    let log = String::from_utf8(gavel(&venue.path(""), &["data", "journal", "cat", "data"]).stdout)
+        .unwrap();
     assert!(["sweep", "decimals", "balances_max"].iter().all(|it| log.contains(it)), "{log}");
 }
 
@@ -167,8 +167,9 @@ fn a_withdrawal_takes_nothing_that_an_order_holds() {
 fn the_smallest_trade_moves_both_assets_also_with_a_smaller_lot() {
     let venue = Venue::new();
     let node = funded(&venue);
-    for line in ["instrument change X --lot 0.001", "define X --lot 1", "define X --qty-scale 5"] {
-        venue.refuses(1, &format!("venue {line} --admin data"), "a lot of 0.01");
+    venue.refuses(1, "venue instrument change X --lot 0.001 --admin data", "a lot of 0.01");
+    for definition in [json!({ "lot": 1 }), json!({ "qty_scale": 5 })] {
+        assert!(venue.redefine("X", definition).unwrap_err().detail.contains("a lot of 0.01"));
     }
     venue.refuses(1, "venue instrument split X 2:1 --admin data", "new base asset");
     run(&venue, "instrument change X --lot 0.01");

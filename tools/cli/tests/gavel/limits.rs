@@ -47,7 +47,7 @@ fn a_larger_limit_waits_for_every_member_and_a_member_that_lacks_it_ends_with_it
     // The node may exit before it is seen to listen.
     let _ = nodes.restart(addrs[2]);
     wait("the key is named", &mut || {
-        let said = crate::gavel(dir, &["postmortem", "nodes/node-3"]).stdout;
+        let said = crate::gavel(dir, &["node", "postmortem", "nodes/node-3"]).stdout;
         let named = "book.orders_max is 65536 in the configuration and 131072 in the log";
         String::from_utf8_lossy(&said).contains(named).then_some(())
     });

@@ -56,8 +56,8 @@ mod runbook;
 mod saved;
 mod secrets;
 mod service;
+mod small_node;
 mod snapshot;
-mod steer;
 mod supervision;
 mod tables;
 mod tls;
@@ -87,7 +87,10 @@ const SMALL_MEMORY: &str = "[orders]\nconnections_max = 256\n[retransmit]\npool_
 /// Runs `gavel` in `dir`.
 fn gavel(dir: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_gavel"));
-    command.current_dir(dir).args(args).output().unwrap()
+    let output = command.current_dir(dir).args(args).output().unwrap();
+    // Its exit status would pass for that of a refusal.
+    assert!(!output.stderr.starts_with(b"error: unrecognized subcommand"), "{args:?}");
+    output
 }
 
 /// Runs `gavel --json`, and returns its exit status and its one line of JSON.

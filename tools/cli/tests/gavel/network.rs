@@ -125,7 +125,7 @@ fn reload(nodes: &mut PrivateCluster, id: usize, nth: usize) {
     nodes.signal(address, Signal::HUP).unwrap();
     let data = nodes.data(address).unwrap();
     wait("the key is read", &mut || {
-        let events = gavel(data, &["postmortem", "."]).stdout;
+        let events = gavel(data, &["node", "postmortem", "."]).stdout;
         (String::from_utf8_lossy(&events).matches("accepted from peers").count() == nth)
             .then_some(())
     });

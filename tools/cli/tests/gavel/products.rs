@@ -4,6 +4,7 @@ use crate::consent::{consents, run};
 use crate::gavel;
 use crate::venue::{Venue, trade, trade_with, wait};
 use gavel_types::Nanos;
+use serde_json::json;
 use std::time::UNIX_EPOCH;
 
 /// What a command prints, with single spaces.
@@ -22,7 +23,7 @@ fn legal_orders_keep_their_places_over_a_change_of_table() {
     assert!(text(&venue, "venue instrument show --admin data").contains("rts11-1"));
     assert_ne!(trade_with(node.addr(), &[], b"buy 1 @ 50.2\n").0, 0);
     assert_eq!(run(&venue, "instrument change ACME --ticks rts11-6")["cancelled"], 0);
-    run(&venue, "define ACME --tick 0.5");
+    venue.redefine("ACME", json!({ "tick": "0.5" })).unwrap();
     trade(node.addr(), "sell 2 @ 50.5\n");
     assert_eq!(
         run(&venue, "instrument show")["symbols"][0]["orders"],
@@ -73,7 +74,8 @@ fn a_signed_instrument_takes_a_reference_and_bands_of_zero_or_less() {
     let bands = |flags| run(&venue, &format!("bands POWER {flags}"))["symbol"]["bands"].clone();
     assert_eq!(bands("--low -5 --high 0")["high"], "0");
     assert!(bands("--low 0 --high none")["high"].is_null());
-    assert_eq!(run(&venue, "define POWER --qty-max 9")["symbol"]["bands"]["low"], "0");
+    let changed = venue.redefine("POWER", json!({ "qty_max": 9 })).unwrap();
+    assert_eq!(changed["symbol"]["bands"]["low"], "0");
 }
 
 #[test]
@@ -110,7 +112,7 @@ fn a_limit_of_100_is_100_in_each_instrument_and_a_position_follows_a_split() {
         assert!(shown.contains(row), "{shown}");
     }
     node.stop().unwrap();
-    assert!(text(&venue, "journal cat data").contains("collar_millionths"));
+    assert!(text(&venue, "data journal cat data").contains("collar_millionths"));
 }
 
 #[test]
@@ -118,5 +120,6 @@ fn a_definition_with_a_new_scale_keeps_the_least_quantity() {
     let venue = Venue::new();
     let _node = venue.node("data");
     run(&venue, "instrument add Q --tick 1 --qty-min 100");
-    assert_eq!(run(&venue, "define Q --qty-scale 3")["symbol"]["product"]["qty_min"], "100");
+    let changed = venue.redefine("Q", json!({ "qty_scale": 3 })).unwrap();
+    assert_eq!(changed["symbol"]["product"]["qty_min"], "100");
 }

@@ -2,7 +2,7 @@
 //! is checked by CI's own runs of the drill, on a release build.
 
 use crate::rule::cluster;
-use crate::steer::Node;
+use crate::small_node::Node;
 use crate::{gavel, gavel_json, place};
 use serde_json::Value;
 use std::fs;

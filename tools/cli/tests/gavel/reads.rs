@@ -10,7 +10,7 @@ fn any_node_shows_what_was_acknowledged_and_a_lone_one_only_if_stale_will_do() {
     let place = place();
     let mut nodes = cluster(place.path(), "local");
     let read = |node: u8, words: &str| {
-        let words = format!("{words} --admin nodes/node-{node}");
+        let words = format!("venue {words} --admin nodes/node-{node}");
         gavel_json(place.path(), &words.split(' ').collect::<Vec<_>>())
     };
     // A busy host may refuse a read, but never answers it wrongly.
@@ -47,6 +47,6 @@ fn any_node_shows_what_was_acknowledged_and_a_lone_one_only_if_stale_will_do() {
         wait("it refuses", &mut || Some(read(standby, "book 1")).filter(|it| it.0 != 0));
     assert_eq!((code, &refusal["code"]), (1, &json!("not_current")));
     let data = format!("nodes/node-{standby}");
-    let stale = gavel(place.path(), &["book", "1", "--stale", "--admin", &data]).stdout;
+    let stale = gavel(place.path(), &["venue", "book", "1", "--stale", "--admin", &data]).stdout;
     assert!(String::from_utf8(stale).unwrap().contains("20   0.001"));
 }

@@ -1,7 +1,10 @@
 //! Instruments, calendars, firms and keys, through the verbs of real nodes.
 
+use crate::firm_orders;
 use crate::gavel;
 use crate::venue::{CONFIG, GAVEL, Venue, trade, trade_with, wait};
+use gavel_client::{Steer, SymbolRules};
+use gavel_types::{Price, Qty, StpInstruction, SymbolId};
 use serde_json::{Value, json};
 use std::fmt::Write;
 use std::fs;
@@ -26,7 +29,8 @@ fn trades(venue: &Venue, addr: SocketAddr, key: &str, script: &str) -> Option<St
 }
 
 fn symbol(venue: &Venue, admin: &str, id: u32) -> Value {
-    let symbols = venue.json(0, &format!("venue symbols --admin {admin}"))["symbols"].take();
+    let symbols =
+        venue.json(0, &format!("venue instrument show --admin {admin}"))["symbols"].take();
     symbols.as_array().unwrap().iter().find(|it| it["id"] == id).unwrap().clone()
 }
 
@@ -38,12 +42,23 @@ fn an_instrument_is_one_thing_however_it_was_listed() {
     fs::write(venue.path("venue.toml"), format!("{CONFIG}{all_week}")).unwrap();
     let mut node = venue.node("data");
     let run = |status, line: &str| venue.json(status, &format!("venue {line} --admin data"));
-    let steer =
-        |line: &str| venue.json(0, &format!("venue steer --connect {} {line}", node.addr()));
     let origin =
         || venue.json(0, "node config show --admin data")["keys"]["symbol"]["origin"].take();
     assert_eq!(origin(), "file");
-    steer("define-symbol --symbol 7 --tick 0.5 --price-max 100");
+    let mut operator = firm_orders::start(node.addr(), 1, true);
+    let rules = SymbolRules {
+        tick: Price(500_000_000),
+        price_min: Price(500_000_000),
+        price_max: Price(100_000_000_000),
+        lot: Qty(1),
+        qty_max: Qty(1_000),
+        qty_scale: 0,
+        protection: Price(0),
+        stp: StpInstruction::Allow,
+    };
+    operator.submit(&Steer(1).define_symbol(SymbolId(7), &rules)).unwrap();
+    firm_orders::settle(&mut operator);
+    operator.close();
     let listed = symbol(&venue, "data", 7);
     assert_eq!(
         (&listed["definition"]["tick"], &listed["calendar"]),

@@ -40,7 +40,7 @@ pub(crate) fn write(dir: &Path, script: &str, book: &str) {
 }
 
 pub(crate) fn replay(dir: &Path, more: &[&str]) -> (i32, Value) {
-    let base = ["replay", "script.csv", "--book", "book.csv", "--levels", "2"];
+    let base = ["lab", "replay", "script.csv", "--book", "book.csv", "--levels", "2"];
     let small = ["--config", "small.toml"];
     gavel_json(dir, &[&base[..], &small[..], more].concat())
 }
@@ -203,7 +203,7 @@ fn every_disagreement_is_found() {
 fn a_replay_that_cannot_run_gives_status_2_and_the_reason() {
     let dir = place();
     write(dir.path(), ROUND, BOOK);
-    let base = ["replay", "script.csv", "--book", "book.csv", "--levels", "2"];
+    let base = ["lab", "replay", "script.csv", "--book", "book.csv", "--levels", "2"];
     for (args, says) in [
         (&["--nodes", "8"][..], "1 to 7 nodes"),
         (&["--ack", "quorum"], "only the rule local"),
@@ -218,7 +218,7 @@ fn a_replay_that_cannot_run_gives_status_2_and_the_reason() {
         assert!(said.contains(says), "{args:?}: {said}");
         assert!(output.stdout.is_empty());
     }
-    let missing = ["replay", "none.csv", "--book", "book.csv", "--levels", "2"];
+    let missing = ["lab", "replay", "none.csv", "--book", "book.csv", "--levels", "2"];
     assert_eq!(gavel(dir.path(), &missing).status.code(), Some(2));
     write(dir.path(), "N,1,S,5,x,t\n", BOOK);
     let output = gavel(dir.path(), &[&base[..], &["--config", "small.toml"]].concat());
@@ -244,7 +244,7 @@ fn the_start_of_the_recorded_day_matches_the_exchange() {
     let dir = place();
     write(dir.path(), &script, "");
     let book = find("orderbook_5.csv.zst");
-    let base = ["replay", "script.csv", "--book", book.to_str().unwrap(), "--levels", "5"];
+    let base = ["lab", "replay", "script.csv", "--book", book.to_str().unwrap(), "--levels", "5"];
     let args = [&base[..], &["--config", "small.toml", "--kill-at", "37"]].concat();
     let (status, report) = gavel_json(dir.path(), &args);
     assert_eq!(status, 0, "{report}");

@@ -173,7 +173,7 @@ fn digest(dir: &Path, data: &Path) -> Value {
     let config = data.with_extension("toml");
     let data = data.to_str().unwrap();
     let config = config.to_str().unwrap();
-    let (code, report) = gavel_json(dir, &["journal", "digest", data, "--config", config]);
+    let (code, report) = gavel_json(dir, &["data", "journal", "digest", data, "--config", config]);
     assert_eq!(code, 0, "{report}");
     report
 }
@@ -274,12 +274,12 @@ fn the_log_of_a_member_that_cut_off_its_end_has_the_digest_of_the_others() {
     assert!(books[0].is_string() && books.iter().all(|book| *book == books[0]), "{books:?}");
     // The journal tools show only the surviving records.
     let name = data.to_str().unwrap();
-    let (code, verdict) = gavel_json(dir.path(), &["journal", "verify", name]);
+    let (code, verdict) = gavel_json(dir.path(), &["data", "journal", "verify", name]);
     assert_eq!((code, &verdict["agrees"]), (0, &Value::Bool(true)), "{verdict}");
     let last = digest(dir.path(), &data)["last_index"].as_u64();
-    let (_, counts) = gavel_json(dir.path(), &["journal", "stats", name]);
+    let (_, counts) = gavel_json(dir.path(), &["data", "journal", "stats", name]);
     assert_eq!((counts["records"].as_u64(), counts["last_index"].as_u64()), (last, last));
-    let shown = gavel(dir.path(), &["journal", "cat", name, "--json"]).stdout;
+    let shown = gavel(dir.path(), &["data", "journal", "cat", name, "--json"]).stdout;
     let record = |line: &str| serde_json::from_str::<Value>(line).unwrap();
     let shown: Vec<Value> = String::from_utf8(shown).unwrap().lines().map(record).collect();
     assert!((1..).zip(&shown).all(|(index, record)| record["index"] == index), "each once");

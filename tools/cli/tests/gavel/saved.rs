@@ -1,7 +1,7 @@
 //! Replays and cases from files in other encodings and formats, and under other configurations.
 
 use crate::replay::{BOOK, ROUND, replay, write};
-use crate::steer::Node;
+use crate::small_node::Node;
 use crate::{gavel, gavel_json, place};
 use serde_json::Value;
 use std::io::Write;
@@ -46,12 +46,12 @@ fn input_from_a_pipe_is_checked() {
         ("-", "book.csv", ROUND.into()),
         ("script.csv", "-", zstd::encode_all(BOOK.as_bytes(), 1).unwrap()),
     ] {
-        let args = [&["replay", script, "--book", book][..], &end].concat();
+        let args = [&["lab", "replay", script, "--book", book][..], &end].concat();
         let (status, report) = piped(dir.path(), &args, &text);
         agrees(status, &report, script);
     }
     let (status, tally) =
-        piped(dir.path(), &["cases", "-"], b"case a\n> NEW 1 B 5@9\n= 9:5/1 | -\n");
+        piped(dir.path(), &["lab", "cases", "-"], b"case a\n> NEW 1 B 5@9\n= 9:5/1 | -\n");
     assert_eq!((status, &tally["passed"]), (0, &1.into()), "{tally}");
 }
 
@@ -73,7 +73,7 @@ fn a_replay_that_checked_nothing_does_not_pass() {
     write(dir.path(), "N,1,S,1000100,50,a\nC,1,b\n", BOOK);
     let (status, report) = replay(dir.path(), &[]);
     assert_eq!((status, &report["orders"]), (0, &2.into()), "{report}");
-    let fills_alone = ["replay", "script.csv", "--config", "small.toml"];
+    let fills_alone = ["lab", "replay", "script.csv", "--config", "small.toml"];
     let (status, report) = gavel_json(dir.path(), &fills_alone);
     assert_eq!((status, &report["orders"]), (0, &2.into()), "{report}");
     write(dir.path(), ROUND, BOOK);
@@ -107,7 +107,7 @@ fn a_replay_refuses_a_book_that_has_orders() {
     let open = "N,1,S,1000100,50,a\nB,0\n";
     write(dir.path(), open, "1000100,50,-9999999999,0\n");
     let node = Node::start(dir.path(), "small.toml");
-    let day = ["replay", "script.csv", "--book", "book.csv", "--levels", "1", "--connect"];
+    let day = ["lab", "replay", "script.csv", "--book", "book.csv", "--levels", "1", "--connect"];
     let day = [&day[..], &[&node.addr]].concat();
     let (status, report) = gavel_json(dir.path(), &day);
     assert_eq!(status, 0, "{report}");
@@ -153,7 +153,7 @@ fn a_replay_ignores_the_venues_keys_throttles_and_self_trade_rule() {
         (more, "allow"),
     ] {
         venue(dir.path(), sections, &format!("{wide}stp = \"{stp}\"\nprotection = \"0.01\"\n"));
-        let day = ["replay", "script.csv", "--book", "book.csv", "--levels", "2"];
+        let day = ["lab", "replay", "script.csv", "--book", "book.csv", "--levels", "2"];
         let (status, report) =
             gavel_json(dir.path(), &[&day[..], &["--config", "venue.toml"]].concat());
         agrees(status, &report, stp);
@@ -164,7 +164,7 @@ fn a_replay_ignores_the_venues_keys_throttles_and_self_trade_rule() {
 fn a_reject_in_a_replay_names_the_configuration_key() {
     let dir = place();
     write(dir.path(), ROUND, BOOK);
-    let day = ["replay", "script.csv", "--book", "book.csv", "--levels", "2", "--config"];
+    let day = ["lab", "replay", "script.csv", "--book", "book.csv", "--levels", "2", "--config"];
     for (symbol, more, said) in [
         ("tick = \"1\"\nprice_max = \"1000\"\nqty_max = 1000\n", "", "symbol.tick"),
         ("tick = \"0.01\"\nprice_max = \"50\"\nqty_max = 1000\n", "", "symbol.price_max"),

@@ -41,7 +41,7 @@ fn said(venue: &Venue, part: &str) -> String {
 }
 
 fn recorded(venue: &Venue, data: &str, id: &str) -> usize {
-    let (_, recording) = venue.attempt(&format!("postmortem {data}"));
+    let (_, recording) = venue.attempt(&format!("node postmortem {data}"));
     recording["events"].as_array().into_iter().flatten().filter(|event| event["id"] == id).count()
 }
 
@@ -82,7 +82,7 @@ fn a_name_stays_text_in_both_formats_and_in_the_postmortem_of_a_kill() {
     let node = Service::start(&venue, &["--data", HOSTILE], &[]);
     assert!(is_text(&said(&venue, "to trade")));
     wait("it is recorded", || recorded(&venue, HOSTILE, "serving") == 1);
-    assert_eq!(venue.json(0, &format!("postmortem {HOSTILE}"))["running"], true);
+    assert_eq!(venue.json(0, &format!("node postmortem {HOSTILE}"))["running"], true);
     let killed = format!("process {} recorded no exit", node.0.id());
     drop(node);
 
@@ -94,7 +94,8 @@ fn a_name_stays_text_in_both_formats_and_in_the_postmortem_of_a_kill() {
     let events: Vec<Value> = log.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let starting = events.iter().find(|event| event["id"] == "starting").unwrap();
     assert!(is_text(&log) && starting["message"].as_str().unwrap().ends_with(HOSTILE), "{log}");
-    let shown = String::from_utf8(gavel(&venue.path(""), &["postmortem", HOSTILE]).stdout).unwrap();
+    let shown =
+        String::from_utf8(gavel(&venue.path(""), &["node", "postmortem", HOSTILE]).stdout).unwrap();
     assert!(is_text(&shown) && shown.contains(&killed), "{shown}");
     assert_eq!(shown.matches("recorded no exit").count(), 1, "{shown}");
 }
@@ -179,7 +180,7 @@ fn bash_completes_verbs_and_is_left_to_quote_file_names_itself() {
     };
     assert_eq!(complete(&["data", "journal", "dif"]), "diff\n");
     assert_eq!(complete(&["st"]), "status\n", "former spellings are not offered");
-    assert_eq!(complete(&["venue", "st"]), "stop-orders\nstart-orders\n", "`steer` is hidden");
+    assert_eq!(complete(&["venue", "st"]), "stop-orders\nstart-orders\n");
     assert_eq!(complete(&["trade", "--key", "x"]), "\n");
     assert!(!venue.path("ran").exists());
 }

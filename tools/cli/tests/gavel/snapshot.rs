@@ -8,7 +8,19 @@ use tempfile::TempDir;
 /// A directory with the log of a node that was killed, `log`, with a snapshot.
 fn left_behind() -> TempDir {
     let dir = place();
-    let args = ["storm", "--kills", "2", "--seed", "7", "--spell-ms", "300", "--sessions", "3"];
+    let args = [
+        "lab",
+        "drill",
+        "crash",
+        "--kills",
+        "2",
+        "--seed",
+        "7",
+        "--spell-ms",
+        "300",
+        "--sessions",
+        "3",
+    ];
     let more = ["--config", "small.toml", "--data", "log"];
     let (status, report) = gavel_json(dir.path(), &[&args[..], &more[..]].concat());
     assert_eq!(status, 0, "{report}");
@@ -18,7 +30,7 @@ fn left_behind() -> TempDir {
 
 /// Runs a node on `log` until there is a snapshot, and kills it.
 pub(crate) fn run_until_snapshot(dir: &Path, config: &str) {
-    let node = crate::steer::Node::start(dir, config);
+    let node = crate::small_node::Node::start(dir, config);
     let began = Instant::now();
     node.process.signal(gavel_lab::Signal::USR1).unwrap();
     while snapshots(dir).is_empty() {
@@ -39,7 +51,7 @@ fn snapshots(dir: &Path) -> Vec<PathBuf> {
 fn a_killed_nodes_snapshots_are_listed_and_verify() {
     let dir = left_behind();
     let found = snapshots(dir.path());
-    let (status, report) = gavel_json(dir.path(), &["snapshot", "inspect", "log"]);
+    let (status, report) = gavel_json(dir.path(), &["data", "snapshot", "inspect", "log"]);
     assert_eq!(status, 0, "{report}");
     let listed = report["snapshots"].as_array().unwrap();
     assert_eq!(listed.len(), found.len(), "{report}");
@@ -54,7 +66,7 @@ fn a_killed_nodes_snapshots_are_listed_and_verify() {
     );
     assert!(newest["state_good"].is_null(), "inspect makes no state");
 
-    let verify = ["snapshot", "verify", "log", "--config", "small.toml"];
+    let verify = ["data", "snapshot", "verify", "log", "--config", "small.toml"];
     let (status, report) = gavel_json(dir.path(), &verify);
     assert_eq!(status, 0, "{report}");
     let newest = &report["snapshots"][0];
@@ -65,12 +77,12 @@ fn a_killed_nodes_snapshots_are_listed_and_verify() {
 
     // One snapshot by its path, then under other limits, which may be raised but not lowered.
     let one = found.last().unwrap().to_str().unwrap();
-    let (status, report) = gavel_json(dir.path(), &["snapshot", "inspect", one]);
+    let (status, report) = gavel_json(dir.path(), &["data", "snapshot", "inspect", one]);
     assert_eq!((status, report["snapshots"].as_array().unwrap().len()), (0, 1));
-    let (status, report) = gavel_json(dir.path(), &["snapshot", "verify", one]);
+    let (status, report) = gavel_json(dir.path(), &["data", "snapshot", "verify", one]);
     assert_eq!(status, 0, "the defaults are larger: {report}");
     std::fs::write(dir.path().join("less.toml"), "[book]\norders_max = 65535\n").unwrap();
-    let verify = ["snapshot", "verify", one, "--config", "less.toml"];
+    let verify = ["data", "snapshot", "verify", one, "--config", "less.toml"];
     let (status, report) = gavel_json(dir.path(), &verify);
     assert_eq!(status, 1, "{report}");
     let wrong = report["snapshots"][0]["wrong"][0].as_str().unwrap();
@@ -86,8 +98,8 @@ fn snapshot_damage_is_reported_and_no_file_is_changed() {
     let middle = bad.len() / 2;
     bad[middle] ^= 4;
     std::fs::write(&newest, &bad).unwrap();
-    let verify = ["snapshot", "verify", "log", "--config", "small.toml"];
-    for verb in [&["snapshot", "inspect", "log"][..], &verify] {
+    let verify = ["data", "snapshot", "verify", "log", "--config", "small.toml"];
+    for verb in [&["data", "snapshot", "inspect", "log"][..], &verify] {
         let (status, report) = gavel_json(dir.path(), verb);
         assert_eq!((status, &report["good"]), (1, &false.into()), "{report}");
         let wrong = report["snapshots"][0]["wrong"][0].as_str().unwrap();
@@ -115,7 +127,7 @@ fn snapshot_damage_is_reported_and_no_file_is_changed() {
 fn a_path_without_snapshots_gives_status_2_and_creates_nothing() {
     let dir = place();
     for path in ["nothing", "small.toml", "."] {
-        let output = gavel(dir.path(), &["snapshot", "inspect", path]);
+        let output = gavel(dir.path(), &["data", "snapshot", "inspect", path]);
         assert_eq!(output.status.code(), Some(2), "{path}");
     }
     assert!(!dir.path().join("nothing").exists());

@@ -174,7 +174,7 @@ fn a_late_handshake_in_single_bytes_works_and_a_changed_byte_only_ends_the_conne
     tampers.store(true, SeqCst);
     assert_ne!(trade(&mut client, 2), []);
     client.close();
-    let events = || String::from_utf8(gavel(dir, &["postmortem", "data"]).stdout).unwrap();
+    let events = || String::from_utf8(gavel(dir, &["node", "postmortem", "data"]).stdout).unwrap();
     wait("the event", &mut || events().contains("changed on the way").then_some(()));
     node.stop().unwrap();
     let orders = String::from_utf8(gavel(dir, &["data", "orders", "data"]).stdout).unwrap();
@@ -278,7 +278,7 @@ fn another_host_needs_a_key_and_tls_unless_the_operator_allows_that_key_plain_te
     assert!(admin("venue key change desk --plaintext").status.success());
     assert!(trades(&firm, "--key desk.key --plaintext"));
     assert!(status().contains("allowed for the keys desk"), "{}", status());
-    let events = venue.must(dir, "$GAVEL postmortem data");
+    let events = venue.must(dir, "$GAVEL node postmortem data");
     for cause in ["198.18.0.2 is refused: other hosts need a key", "needs TLS"] {
         assert!(events.contains(cause), "{events}");
     }

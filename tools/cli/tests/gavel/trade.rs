@@ -54,7 +54,7 @@ fn a_rollback_ends_a_script_at_once_and_is_named() {
     let venue = Venue::new();
     let mut node = venue.node("data");
     trade(node.addr(), "buy 1 @ 5");
-    venue.json(0, "backup data backup");
+    venue.json(0, "data backup data backup");
     let mut command = Command::new(GAVEL);
     command.args(["trade", "--connect", &node.addr().to_string()]).stdin(Stdio::piped());
     let mut script = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -63,7 +63,7 @@ fn a_rollback_ends_a_script_at_once_and_is_named() {
     BufReader::new(script.stdout.as_mut().unwrap()).read_line(&mut String::new()).unwrap();
     node.kill().unwrap();
     std::fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data --open");
+    venue.json(0, "data restore backup data --open");
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     let began = Instant::now();
     let ended = script.wait_with_output().unwrap();

@@ -161,11 +161,11 @@ fn a_backup_that_lacks_a_file_of_the_stores_fails_and_so_does_its_check() {
         let file = venue.path(&format!("data/{name}"));
         let aside = venue.path("aside");
         fs::rename(&file, &aside).unwrap();
-        assert!(venue.json(1, &format!("backup data no-{name}"))["stale"].is_string());
-        venue.refuses(1, &format!("restore no-{name} --check"), "lacks stored");
+        assert!(venue.json(1, &format!("data backup data no-{name}"))["stale"].is_string());
+        venue.refuses(1, &format!("data restore no-{name} --check"), "lacks stored");
         fs::rename(&aside, &file).unwrap();
     }
-    venue.json(0, "backup data whole");
+    venue.json(0, "data backup data whole");
 }
 
 #[test]
@@ -173,8 +173,8 @@ fn an_export_keeps_the_venue_and_a_rehearsal_apart() {
     let venue = Venue::new();
     let mut node = venue.node("data");
     trade(node.addr(), "sell 9 @ 5 gtc\nbuy 1 @ 5\n");
-    venue.json(0, "backup data backup");
-    venue.json(0, "restore backup copy --open");
+    venue.json(0, "data backup data backup");
+    venue.json(0, "data restore backup copy --open");
     let data = Some(venue.path("copy"));
     let config = Some(venue.path("venue.toml"));
     let setup = Setup { data, config, reuses_log: true, ..Setup::default() };
@@ -196,12 +196,12 @@ fn a_follower_whose_cursor_is_lost_does_not_wait_for_a_silent_node() {
     let venue = Venue::new();
     let mut node = venue.node("data");
     trade(node.addr(), "sell 9 @ 5 gtc\n");
-    venue.json(0, "backup data backup");
+    venue.json(0, "data backup data backup");
     trade(node.addr(), "buy 1 @ 5\n");
     let mut follower = start_following(&venue, "--admin ./data,./gone");
     node.kill().unwrap();
     fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data --as-venue --open");
+    venue.json(0, "data restore backup data --as-venue --open");
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     wait("the follower ends", || follower.0.try_wait().unwrap().is_some());
     assert_eq!(follower.0.wait().unwrap().code(), Some(1));

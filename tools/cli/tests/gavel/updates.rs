@@ -106,12 +106,12 @@ fn a_checkpoint_after_a_confirmed_rollback_names_no_lost_report() {
     let mut client = connect(node.addr(), None);
     bid(&mut client);
     let surviving = client.checkpoint().last;
-    venue.json(0, "backup data backup");
+    venue.json(0, "data backup data backup");
     trade(node.addr(), "sell 1 @ 5\n");
     assert_eq!(next(&mut client), "fill 1");
     node.kill().unwrap();
     std::fs::remove_dir_all(node.data()).unwrap();
-    venue.json(0, "restore backup data --open");
+    venue.json(0, "data restore backup data --open");
     node.restart().and_then(|()| node.wait_ready()).unwrap();
     assert_eq!(next(&mut client), "rolled back");
     client.confirm_rollback();

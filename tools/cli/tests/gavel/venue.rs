@@ -2,6 +2,8 @@
 //! tool that ignores the directory's configuration fails.
 
 use crate::{gavel_json, place};
+use gavel_api::Problem;
+use gavel_api::client::{Client, Credentials};
 use gavel_command::pause::Wait;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::{PrivateNode, Setup};
@@ -63,6 +65,14 @@ impl Venue {
         gavel_json(self.0.path(), &line.split(' ').collect::<Vec<_>>())
     }
 
+    /// Changes an instrument of the node in `data` by the route that takes its smallest units.
+    pub(crate) fn redefine(&self, symbol: &str, definition: Value) -> Result<Value, Problem> {
+        let url = std::fs::read_to_string(self.path("data/admin.url")).unwrap();
+        let node = Client::new(&url, &Credentials::default()).unwrap();
+        let request = format!("PATCH /admin/symbols/{symbol}");
+        node.send(&request, &[], &definition.to_string()).unwrap().json()
+    }
+
     pub(crate) fn refuses(&self, status: i32, line: &str, part: &str) {
         let json = self.json(status, line);
         assert!(json["error"].as_str().unwrap().contains(part), "{line}: {json}");
@@ -70,10 +80,11 @@ impl Venue {
 
     /// Has a node take a snapshot of all that it has now.
     pub(crate) fn snapshot(&self, data: &str, mut signal: impl FnMut()) {
-        let last = self.json(0, &format!("replay-log {data}"))["index"].as_u64();
+        let last = self.json(0, &format!("data state {data}"))["index"].as_u64();
         wait("a snapshot is taken", || {
             signal();
-            self.attempt(&format!("snapshot inspect {data}")).1["snapshots"][0]["index"].as_u64()
+            self.attempt(&format!("data snapshot inspect {data}")).1["snapshots"][0]["index"]
+                .as_u64()
                 >= last
         });
     }

@@ -6,7 +6,7 @@ use std::process::Command;
 /// As for `gavel lab cases --json | head -1`.
 #[test]
 fn a_closed_pipe_ends_the_command_quietly() {
-    for words in [&["cases", "--list"][..], &["cases", "--list", "--json"]] {
+    for words in [&["lab", "cases", "--list"][..], &["lab", "cases", "--list", "--json"]] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);
         let mut command = Command::new(env!("CARGO_BIN_EXE_gavel"));
@@ -19,7 +19,19 @@ fn a_closed_pipe_ends_the_command_quietly() {
 #[test]
 fn a_crash_drill_loses_nothing_and_its_log_has_the_reported_digest() {
     let dir = place();
-    let args = ["storm", "--kills", "4", "--seed", "7", "--spell-ms", "150", "--sessions", "3"];
+    let args = [
+        "lab",
+        "drill",
+        "crash",
+        "--kills",
+        "4",
+        "--seed",
+        "7",
+        "--spell-ms",
+        "150",
+        "--sessions",
+        "3",
+    ];
     let more = ["--config", "small.toml", "--data", "log"];
     let (status, report) = gavel_json(dir.path(), &[&args[..], &more[..]].concat());
     assert_eq!(status, 0, "{report}");
@@ -30,7 +42,7 @@ fn a_crash_drill_loses_nothing_and_its_log_has_the_reported_digest() {
     for something in ["answered", "accepted", "trades", "books_compared"] {
         assert!(report[something].as_u64().unwrap() > 0, "{something} in {report}");
     }
-    let digest = ["journal", "digest", "log", "--config", "small.toml"];
+    let digest = ["data", "journal", "digest", "log", "--config", "small.toml"];
     let (status, log) = gavel_json(dir.path(), &digest);
     assert_eq!(status, 0);
     assert_eq!(log["book_digest"], report["book_digest"]);
@@ -40,7 +52,7 @@ fn a_crash_drill_loses_nothing_and_its_log_has_the_reported_digest() {
 #[test]
 fn the_demo_loses_nothing_and_prints_its_verdict() {
     let dir = place();
-    let args = ["demo", "--orders", "3000", "--rate", "3000", "--config", "small.toml"];
+    let args = ["lab", "demo", "--orders", "3000", "--rate", "3000", "--config", "small.toml"];
     let (status, report) = gavel_json(dir.path(), &args);
     assert_eq!(status, 0, "{report}");
     for nothing in ["lost", "duplicated", "faults"] {
@@ -57,10 +69,10 @@ fn the_demo_loses_nothing_and_prints_its_verdict() {
 #[test]
 fn a_directory_without_a_log_is_left_alone() {
     let dir = place();
-    let output = gavel(dir.path(), &["journal", "digest", "nothing"]);
+    let output = gavel(dir.path(), &["data", "journal", "digest", "nothing"]);
     assert_eq!(output.status.code(), Some(2));
     assert!(!dir.path().join("nothing").exists(), "looking makes nothing");
-    let (status, said) = gavel_json(dir.path(), &["journal", "digest", "nothing"]);
+    let (status, said) = gavel_json(dir.path(), &["data", "journal", "digest", "nothing"]);
     assert_eq!(status, 2);
     assert!(said["error"].as_str().unwrap().contains("nothing is not a node's data directory"));
 }
@@ -79,6 +91,6 @@ fn the_help_fits_on_a_screen_with_at_most_twelve_verbs() {
         let help = String::from_utf8(gavel(dir.path(), words).stdout).unwrap();
         assert!(help.contains("postmortem"), "{help}");
     }
-    assert!(gavel(dir.path(), &["help", "replay-log"]).status.success());
-    assert_eq!(gavel(dir.path(), &["fly"]).status.code(), Some(2));
+    let unknown = Command::new(env!("CARGO_BIN_EXE_gavel")).arg("fly").output().unwrap();
+    assert_eq!(unknown.status.code(), Some(2));
 }

@@ -55,7 +55,8 @@ fn enter_orders(nodes: &PrivateCluster) -> Client {
 }
 
 fn events(dir: &std::path::Path, node: u8) -> String {
-    String::from_utf8(gavel(dir, &["postmortem", &format!("nodes/node-{node}")]).stdout).unwrap()
+    String::from_utf8(gavel(dir, &["node", "postmortem", &format!("nodes/node-{node}")]).stdout)
+        .unwrap()
 }
 
 // SAFETY 23.

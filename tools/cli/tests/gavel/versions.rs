@@ -41,17 +41,22 @@ fn directories_of_every_released_version_give_the_recorded_state() {
         unpack(&version, dir);
         let expected = fs::read_to_string(dir.join("expected.json")).unwrap();
         let expected: Value = serde_json::from_str(&expected).unwrap();
-        let (status, verified) = gavel_json(dir, &["journal", "verify", "data"]);
+        let (status, verified) = gavel_json(dir, &["data", "journal", "verify", "data"]);
         assert_eq!(status, 0, "{verified}");
-        let verify = ["snapshot", "verify", "data", "--config", "node.toml"];
+        let verify = ["data", "snapshot", "verify", "data", "--config", "node.toml"];
         let (status, found) = gavel_json(dir, &verify);
         assert_eq!((status, &found["good"]), (0, &Value::Bool(true)), "{found}");
         let snapshots = found["snapshots"].as_array().unwrap();
         let indexes: Vec<&Value> = snapshots.iter().map(|snapshot| &snapshot["index"]).collect();
         assert_eq!(indexes, expected["snapshots"].as_array().unwrap().iter().collect::<Vec<_>>());
-        let (_, made) = gavel_json(dir, &["backup", "data", "backup", "--config", "node.toml"]);
-        assert_eq!(gavel_json(dir, &["restore", "backup", "restored", "--open"]).0, 0, "{made}");
-        let (_, restored) = gavel_json(dir, &["replay-log", "restored"]);
+        let (_, made) =
+            gavel_json(dir, &["data", "backup", "data", "backup", "--config", "node.toml"]);
+        assert_eq!(
+            gavel_json(dir, &["data", "restore", "backup", "restored", "--open"]).0,
+            0,
+            "{made}"
+        );
+        let (_, restored) = gavel_json(dir, &["data", "state", "restored"]);
         assert_eq!(restored["node_digest"], expected["node_digest"], "{restored}");
         let is_there = |config: &&str| dir.join(config).is_file();
         let configs: Vec<&str> =
@@ -59,7 +64,7 @@ fn directories_of_every_released_version_give_the_recorded_state() {
         // From the newest snapshot, from an older one, and from the log's beginning.
         for snapshot in snapshots.iter().map(Some).chain([None]) {
             for config in &configs {
-                let digest = ["journal", "digest", "data", "--config", config];
+                let digest = ["data", "journal", "digest", "data", "--config", config];
                 let (status, digest) = gavel_json(dir, &digest);
                 assert_eq!(status, 0, "{digest}");
                 for what in ["last_index", "book_digest", "node_digest"] {

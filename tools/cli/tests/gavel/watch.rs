@@ -1,13 +1,13 @@
 //! `gavel lab drill watch` against a real node.
 
-use crate::steer::Node;
+use crate::small_node::Node;
 use crate::{gavel, place};
 use serde_json::Value;
 use std::path::Path;
 
 fn watch(dir: &Path, node: &Node, args: &[&str]) -> (i32, Value) {
     let output =
-        gavel(dir, &[&["drill", "watch", "--json", "--connect", &node.addr], args].concat());
+        gavel(dir, &[&["lab", "drill", "watch", "--json", "--connect", &node.addr], args].concat());
     (output.status.code().unwrap(), serde_json::from_slice(&output.stdout).unwrap())
 }
 

@@ -20,7 +20,6 @@ mod planted;
 mod shrink;
 mod sweep;
 
-use crate::aliases;
 use crate::shared::countdown::FailCall;
 use crate::shared::reduction::Reduction;
 use crate::{Bug, Kind};
@@ -127,12 +126,7 @@ impl Cli {
 
 /// Runs a command line.
 pub fn main(words: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let mut cli = Cli::parse_from(words);
-    if cli.profile.as_ref().is_some_and(|name| name.starts_with("cluster-")) {
-        for fault in &mut cli.reduction.without {
-            *fault = aliases::resolve(aliases::FAULTS, fault).to_owned();
-        }
-    }
+    let cli = Cli::parse_from(words);
     failure::hook(&cli);
     if cli.list {
         messages::list();
@@ -186,8 +180,8 @@ fn chosen(cli: &Cli, bug: Option<Bug>) -> Result<Vec<Kind>, String> {
     };
     let name = cli.profile.as_deref().unwrap_or(usual);
     let mut kinds = Kind::chosen(name).ok_or(format!("no profile is named {name}: try --list"))?;
-    // The `cluster-` names of earlier releases now stand for profiles of several worlds.
-    if let Some(bug) = bug.filter(|_| name.starts_with("cluster-")) {
+    // That group has profiles of several worlds.
+    if let Some(bug) = bug.filter(|_| name == "cluster-all") {
         kinds.retain(|kind| bug.fits(*kind));
         kinds.extend(kinds.is_empty().then(|| bug.kind()));
     }

@@ -53,7 +53,7 @@ fn all_profiles_give_one_json_line_and_the_same_hashes_in_another_process() {
 
 #[test]
 fn the_text_output_shows_faults_and_speed() {
-    let output = sim("--profile cluster-crashes --seeds 1 --until 30s");
+    let output = sim("--profile venue-cascades --seeds 1 --until 30s");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{}", stderr(&output));
     for word in ["usurp", "hours a minute", "times real time", "a new leader", "1 seeds"] {
@@ -64,7 +64,7 @@ fn the_text_output_shows_faults_and_speed() {
 /// As for `gavel-sim --list | head -1`.
 #[test]
 fn a_closed_pipe_ends_the_command_quietly() {
-    for words in ["--list", "--profile cluster-calm --seeds 1 --until 1s --json"] {
+    for words in ["--list", "--profile venue-calm --seeds 1 --until 1s --json"] {
         let (reader, writer) = std::io::pipe().unwrap();
         drop(reader);
         let mut command = Command::new(env!("CARGO_BIN_EXE_gavel-sim"));
@@ -82,7 +82,7 @@ fn invalid_options_print_an_error_and_exit_with_2() {
         "--mutate vote-forgotten --profile storm",
         "--mutate state-drifts --mixed",
         "--profile storm --without wipe",
-        "--profile cluster-calm --countdown",
+        "--profile venue-calm --countdown",
         "--until 12",
     ] {
         let output = sim(words);
@@ -149,7 +149,7 @@ fn a_failed_assertion_is_reported_and_shrunk() {
 
 #[test]
 fn an_assertion_ends_the_count_of_seeds_only_where_builds_do_not_unwind() {
-    let words = "--profile cluster-crashes --assert-at-fault 2 --seeds 3 --shrink-seconds 0 --json";
+    let words = "--profile venue-cascades --assert-at-fault 2 --seeds 3 --shrink-seconds 0 --json";
     let whole = json(&sim(words));
     assert_eq!((&whole["seeds"], &whole["violations"]), (&Value::from(3), &Value::from(3)));
     let cut = json(&sim(&format!("{words} --no-unwind --jobs 1")));

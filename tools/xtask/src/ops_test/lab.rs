@@ -226,7 +226,7 @@ impl Lab {
     fn under_load(&self, command: &[PathBuf], words: &str) -> Result<Watched> {
         let nodes: Vec<_> = NODES.map(|host| format!("{}:9010", address(host))).collect();
         let mut watch = self.hosts.controller(self.inventory.join(CLIENT));
-        watch.args(["drill", "watch", "--orders", "--json", "--connect", &nodes.join(",")]);
+        watch.args(["lab", "drill", "watch", "--orders", "--json", "--connect", &nodes.join(",")]);
         watch.arg("--key").arg(self.inventory.join("client.key"));
         watch.args(["--rate", if self.is_short { "100" } else { "500" }, "--"]).args(command);
         let (succeeded, printed) = self.run(watch, words)?;

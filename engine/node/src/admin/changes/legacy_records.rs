@@ -49,7 +49,7 @@ impl Service {
         let Some(node) = sample.and_then(|sample| sample.status.old_build) else { return Ok(()) };
         let detail = format!(
             "Node {node} runs a build that cannot read this command, or has only just connected. \
-             Try again, or use `gavel venue steer` until it is upgraded."
+             Try again, or upgrade it."
         );
         Err(Problem::conflict("old_build", detail))
     }

@@ -29,7 +29,10 @@ pub(super) fn start(cluster: &PrivateCluster) -> Result<Vec<Reader>> {
     let start = |addr| {
         let (hosts, node) = cluster.host(addr)?;
         let mut command = hosts.command(node);
-        command.arg(std::env::current_exe()?).args(["drill", "reader"]).args(cluster.data(addr));
+        command
+            .arg(std::env::current_exe()?)
+            .args(["lab", "drill", "reader"])
+            .args(cluster.data(addr));
         Ok(Reader { node, child: command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()? })
     };
     cluster.addrs().into_iter().map(start).collect()
