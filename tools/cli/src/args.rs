@@ -1,17 +1,17 @@
 //! The top of `gavel`'s tree of verbs. A new verb goes into the enum of its noun.
 
-use crate::admin::Connection;
-use crate::admin::fix::FixVerb;
-use crate::admin::node_verbs::NodeVerb;
-use crate::admin::venue::VenueVerb;
+use crate::admin_api::Connection;
 use crate::cluster::ClusterVerb;
 use crate::data_verbs::DataVerb;
 use crate::directory::DirectoryVerb;
 use crate::feed::FeedVerb;
+use crate::fix::FixVerb;
 use crate::lab::LabVerb;
 use crate::ledger::LedgerVerb;
 use crate::manual::{CompletionsArgs, ManArgs};
+use crate::node::NodeVerb;
 use crate::trade::TradeArgs;
+use crate::venue::VenueVerb;
 use clap::{ArgMatches, Parser, Subcommand};
 
 /// Operates, inspects and tests Gavel nodes.

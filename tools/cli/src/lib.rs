@@ -1,4 +1,4 @@
-//! `gavel`: the operator's command line, with its verbs grouped by noun (args.rs).
+//! `gavel`: the operator's command line, with a folder for each noun (args.rs).
 //!
 //! Inputs -> outputs: a command line -> a verb's work and its exit status ([`Outcome`]).
 //! Invariants: with `--json`, standard output is exactly one line of JSON and everything else goes
@@ -7,33 +7,30 @@
 //! (gavel-lab), the node itself (gavel-node).
 #![forbid(unsafe_code)]
 
-mod admin;
-mod archive;
+mod admin_api;
 mod args;
-mod backup;
 mod closed_pipe;
 mod cluster;
 mod data_verbs;
 mod directory;
 mod execution;
 mod feed;
+mod fix;
 mod instruments;
-mod journal;
 mod lab;
 mod ladder;
 mod ledger;
-mod limits;
 mod lookups;
 mod manual;
+mod node;
 mod opening;
-mod postmortem;
 mod private_file;
+mod status;
+mod trade;
+mod venue;
+
 #[cfg(test)]
 mod reference;
-mod set_aside;
-mod snapshot;
-mod trade;
-mod void;
 
 use args::{Args, Verb};
 use clap::{CommandFactory, FromArgMatches};
@@ -68,15 +65,15 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
         }
     };
     let done = match &args.verb {
-        Verb::Status(connection) => admin::status(connection),
-        Verb::Top(connection) => admin::top(connection),
+        Verb::Status(connection) => status::status(connection),
+        Verb::Top(connection) => status::top(connection),
         Verb::Trade(args) => trade::run(args),
-        Verb::Venue(verb) => admin::venue::run(verb),
+        Verb::Venue(verb) => venue::run(verb),
         Verb::Ledger(verb) => ledger::run(verb),
         Verb::Feed(verb) => feed::run(verb),
-        Verb::Fix(verb) => admin::fix::run(verb),
+        Verb::Fix(verb) => fix::run(verb),
         Verb::Cluster(verb) => cluster::run(verb),
-        Verb::Node(verb) => admin::node_verbs::run(verb),
+        Verb::Node(verb) => node::run(verb),
         Verb::Data(verb) => data_verbs::run(verb),
         Verb::Directory(directory::DirectoryVerb::Serve(args)) => return directory::serve(args),
         Verb::Directory(directory::DirectoryVerb::Client(verb)) => directory::run(verb),

@@ -4,16 +4,17 @@
 //! Not here: starting the processes (gavel-lab).
 
 mod alone;
-pub(crate) mod changes;
-pub(crate) mod control;
+mod changes;
+mod control;
 mod members;
+mod through_api;
 
-use crate::admin::{self, cluster::ClusterAdminVerb};
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
 use gavel_drills::up::{self, UpArgs};
 use gavel_history::recovery::Founders;
 use std::path::PathBuf;
+use through_api::ClusterAdminVerb;
 
 /// Subcommands of `gavel cluster`.
 #[derive(Debug, clap::Subcommand)]
@@ -46,7 +47,7 @@ pub(crate) fn run(verb: &ClusterVerb) -> Result<Outcome> {
     match verb {
         ClusterVerb::Up(args) => up::run(args),
         ClusterVerb::Status(args) => control::status(args),
-        ClusterVerb::Admin(verb) => admin::cluster::run(verb),
+        ClusterVerb::Admin(verb) => through_api::run(verb),
         ClusterVerb::Members(verb) => members::run(verb),
         ClusterVerb::Alone(args) => alone::run(args, Founders::ConfiguredPeers),
         ClusterVerb::SwitchSite(args) => alone::run(args, Founders::ThisNode),

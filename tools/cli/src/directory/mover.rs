@@ -14,7 +14,7 @@ mod primary;
 pub(super) mod recover;
 
 use super::Connection;
-use crate::admin::UserArgs;
+use crate::admin_api::UserArgs;
 use crate::outcome::Outcome;
 use crate::pause::pause;
 use anyhow::{Context, Result, anyhow, ensure};

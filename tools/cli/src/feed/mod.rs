@@ -7,10 +7,11 @@
 mod output;
 pub(crate) mod servers;
 mod sources;
+pub(crate) mod status;
 mod words;
 
-use crate::admin::{self, ChangeArgs, Connection};
-use crate::journal::period::Period;
+use crate::admin_api::{ChangeArgs, Connection};
+use crate::data_verbs::period::Period;
 use crate::outcome::Outcome;
 use anyhow::{Result, ensure};
 use gavel_client::feed::FeedEvent;
@@ -68,10 +69,10 @@ pub(crate) struct ReadArgs {
 
 pub(crate) fn run(verb: &FeedVerb) -> Result<Outcome> {
     match verb {
-        FeedVerb::Show(connection) => admin::feed::show(connection),
+        FeedVerb::Show(connection) => status::show(connection),
         FeedVerb::Read(args) => read(args),
-        FeedVerb::NextSession(change) => admin::feed::next_session(change),
-        FeedVerb::Imbalances { extent, change } => admin::feed::imbalances(change, extent),
+        FeedVerb::NextSession(change) => status::next_session(change),
+        FeedVerb::Imbalances { extent, change } => status::imbalances(change, extent),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Keeps a subscriber's servers and multicast sources current while nodes move or are replaced.
 
-use crate::admin::{self, UserArgs};
+use super::status;
+use crate::admin_api::UserArgs;
 use crate::lookups::Lookups;
 use anyhow::Result;
 use gavel_client::feed::{FeedError, Subscriber};
@@ -32,11 +33,11 @@ impl Servers {
             let find = move || Addresses { servers: flags.look_up_servers(), sources: Vec::new() };
             return Ok(Self(Lookups::follow(none, find)));
         }
-        let nodes = admin::feed::nodes(admin, user)?;
+        let nodes = status::nodes(admin, user)?;
         // The given nodes may stop before the first look-up.
         nodes.survey();
         Ok(Self(Lookups::follow(none, move || {
-            match flags.config(channel, || Ok(admin::feed::of_members(&nodes, 0))) {
+            match flags.config(channel, || Ok(status::of_members(&nodes, 0))) {
                 Ok(it) => Addresses { servers: [it.rerequest, it.glimpse], sources: it.sources },
                 Err(_) => Addresses::default(),
             }

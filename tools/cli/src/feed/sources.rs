@@ -3,7 +3,8 @@
 use super::ReadArgs;
 use super::output::Output;
 use super::servers::Servers;
-use crate::admin::{self, Connection};
+use super::status;
+use crate::admin_api::Connection;
 use anyhow::{Context, Result, bail, ensure};
 use gavel_book::Book;
 use gavel_client::feed::{FeedError, FeedEvent, Subscriber};
@@ -34,8 +35,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// Reads the live feed until a signal comes, `--count` is reached or, with `--from-start`, the
 /// session ends.
 pub(super) fn live(args: &ReadArgs, output: &mut Output<'_>) -> Result<()> {
-    let mut config =
-        args.addresses.config(args.channel, || admin::feed::of_nodes(&args.connection))?;
+    let mut config = args.addresses.config(args.channel, || status::of_nodes(&args.connection))?;
     config.is_whole = args.from_start;
     if !config.sources.is_empty() {
         let sources: Vec<_> = config.sources.iter().map(ToString::to_string).collect();

@@ -1,7 +1,7 @@
 //! Formats a feed message as readable text, preceded by the letter of its ITCH message type.
 
+use crate::data_verbs::words;
 use crate::instruments::contract_terms;
-use crate::journal;
 use gavel_client::feed::{
     Body, CROSS_NUMBERS, Instrument, Message, ProductBody, ProductMessage, Trade,
 };
@@ -18,7 +18,7 @@ pub(super) fn line(
     instrument: Option<&Instrument>,
     trade: Option<Trade>,
 ) -> String {
-    let time = journal::time(Nanos(message.time_ns));
+    let time = words::time(Nanos(message.time_ns));
     let time = if channel == FeedChannel::Itch { &time[11..29] } else { &time };
     let (name, scale) = instrument.map_or(("", 0), |it| (it.name(), it.qty_scale));
     format!("{time} {:<8} {}", printable(name), body(message, scale, trade))
@@ -35,7 +35,7 @@ pub(super) fn product_line(message: &ProductMessage, instrument: Option<&Instrum
         }
         ProductBody::Tick(it) => format!("tick {} from {}", it.tick.decimal(), it.from.decimal()),
     };
-    format!("{} {:<8} - {text}", journal::time(Nanos(message.time_ns)), printable(name))
+    format!("{} {:<8} - {text}", words::time(Nanos(message.time_ns)), printable(name))
 }
 
 fn body(message: &Message, scale: u8, trade: Option<Trade>) -> String {

@@ -3,8 +3,9 @@
 
 use super::TradeArgs;
 use super::blotter::{Blotter, Tone};
-use crate::admin::{self, UserArgs};
+use crate::admin_api::UserArgs;
 use crate::feed::servers::Servers;
+use crate::feed::status;
 use anyhow::{Result, ensure};
 use gavel_client::feed::{Body, Books, CROSS_NUMBERS, FeedEvent, Instrument, Subscriber};
 use gavel_types::{FeedChannel, MdLevel, Qty, Side, SymbolId, TrdMatchId};
@@ -30,7 +31,7 @@ impl Market {
     /// Subscribes to the feed that the flags name. Without such flags, uses the feed of the default
     /// admin API's node, if that node takes orders at one of the addresses in `venue`.
     pub(super) fn join(args: &TradeArgs, venue: &[SocketAddr]) -> Result<Self> {
-        let nodes = || admin::feed::at(args.admin.clone(), &UserArgs::default());
+        let nodes = || status::at(args.admin.clone(), &UserArgs::default());
         let configs = if args.addresses.is_given() {
             vec![args.addresses.config(args.channel, nodes)?]
         } else if args.admin.is_some() {

@@ -3,7 +3,8 @@
 use super::blotter::{Blotter, Notice, Tone};
 use super::command::{Command, HELP, LINE_BYTES_MAX};
 use super::{Desk, POLL_EVERY};
-use crate::{journal, ladder};
+use crate::data_verbs::words;
+use crate::ladder;
 use anyhow::Result;
 use crossterm::cursor::MoveTo;
 use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyModifiers};
@@ -230,7 +231,7 @@ fn book_lines(blotter: &Blotter, depth: usize) -> Vec<Line> {
 
 fn notice_line(notice: &Notice) -> Line {
     // Hours, minutes and seconds of RFC 3339.
-    let time = notice.time.map(|time| format!("{} ", &journal::time(time)[11..19]));
+    let time = notice.time.map(|time| format!("{} ", &words::time(time)[11..19]));
     let line = time.unwrap_or_default() + &notice.text;
     match notice.tone {
         Tone::Plain => line.stylize(),
