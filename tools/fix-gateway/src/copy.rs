@@ -122,11 +122,7 @@ impl Port for AdminApi<'_> {
             DaysOf::Kept => "day=kept".to_owned(),
             DaysOf::Instant(at) => format!("day={}", at.0),
         };
-        let page = match (self.read_fills(node, &query), of) {
-            // A node of an older build knows only the current day.
-            (Err(it), DaysOf::Instant(_)) if it.code == "malformed_request" => FixFills::default(),
-            (page, _) => page.map_err(refusal)?,
-        };
+        let page = self.read_fills(node, &query).map_err(refusal)?;
         let of_symbols = page.days.iter().flat_map(|it| {
             let day = (TradingDay(it.day), Nanos(it.begins_ns));
             it.symbols.iter().map(move |id| (SymbolId(*id), day))

@@ -43,7 +43,7 @@ pub(crate) struct Queues {
     meter: Arc<Meter>,
     /// The IP identification of the last packet that routers may fragment.
     identification: u16,
-    /// None before the first attachment, and with a loader of release 0.4.
+    /// None before the first attachment.
     clients: Option<ClientTable>,
 }
 

@@ -64,10 +64,6 @@ impl Ioctls {
         self.ask(name, libc::SIOCGIFINDEX, 0)
     }
 
-    pub(super) fn mtu(&self, name: &str) -> io::Result<usize> {
-        self.ask(name, libc::SIOCGIFMTU, 0).map(|mtu| mtu as usize)
-    }
-
     /// The flags (`IFF_UP` and so on) of the interface that has `address`; `None` if none has it.
     pub(crate) fn flags_at(&self, address: Ipv4Addr) -> io::Result<Option<i32>> {
         let mut all = vec![Request::default(); ADDRESSES_MAX];

@@ -10,7 +10,9 @@ use super::busy_poll::{BusyPoll, DeferredInterrupts, PolledQueue, Polling};
 use super::client_table::ClientFile;
 use super::feasibility::{Host, Plan};
 use super::interface_ioctls::Ioctls;
-use super::loader_protocol::{LoaderLink, READY, Report, Request, SOCKETS, greeting};
+use super::loader_protocol::{
+    LoaderLink, OTHER_RELEASE, READY, Report, Request, SOCKETS, greeting,
+};
 use super::netlink::{self, Interface, Mode, Tag};
 use super::program::Program;
 use super::program_record::ProgramRecord;
@@ -263,8 +265,9 @@ impl Port {
         let attached = self.attached.as_mut().filter(is_same).ok_or_else(|| {
             io::Error::other("it or its VLANs were made anew. The node attaches again by itself")
         })?;
-        let is_current =
-            attached.sockets >= attached.plan.queues || attached.offer(kernel, link)?;
+        if attached.sockets < attached.plan.queues {
+            attached.offer(kernel, link)?;
+        }
         let polling = match (request, &mut attached.polled) {
             (Request::Check(wanted), Some(queue)) => {
                 let card = &self.redirect.interface;
@@ -277,7 +280,7 @@ impl Port {
         let report = attached.report(polling);
         let clients = self.clients.as_ref().filter(|_| request == Request::Attach);
         let clients = clients.map(ClientFile::share).transpose()?;
-        link.send(&if is_current { report.to_string() } else { report.mode }, clients.as_slice())
+        link.send(&report.to_string(), clients.as_slice())
     }
 
     /// Replaces the XDP program if the interface has changed. Detaches it if no program can work.
@@ -348,8 +351,8 @@ impl Attached {
             && tags.all(|(new, old)| new.as_ref().is_none_or(|new| new == old))
     }
 
-    /// Hands over a socket for each queue that lacks one. False if the node is of release 0.2.
-    fn offer(&mut self, kernel: &Kernel, link: &LoaderLink) -> io::Result<bool> {
+    /// Hands over a socket for each queue that lacks one.
+    fn offer(&mut self, kernel: &Kernel, link: &LoaderLink) -> io::Result<()> {
         let queues = self.sockets as u32..self.plan.queues as u32;
         let sockets = queues.clone().map(|_| xdp_socket()).collect::<io::Result<Vec<_>>>()?;
         link.send(SOCKETS, &sockets)?;
@@ -357,13 +360,12 @@ impl Attached {
         if let Some(why) = answer.refusal() {
             return Err(io::Error::other(why.to_owned()));
         }
-        let is_current = answer.text == READY;
-        if !is_current && self.tags.iter().any(|tags| !tags.is_empty()) {
-            return Err(io::Error::other("this node cannot read VLAN tags. Upgrade it"));
+        if answer.text != READY {
+            return Err(io::Error::other(OTHER_RELEASE));
         }
         let is_native = self.program.mode == Mode::Native;
         let mut in_parts = Flags::empty();
-        in_parts.set(Flags::XDP_USE_SG, is_current && kernel.has_multi_buffer);
+        in_parts.set(Flags::XDP_USE_SG, kernel.has_multi_buffer);
         // Some drivers have zero copy only for packets in one frame.
         let jumbo = if self.plan.card_mtu > MTU_MAX { in_parts } else { Flags::empty() };
         for (queue, socket) in queues.zip(sockets) {
@@ -384,7 +386,7 @@ impl Attached {
                 self.polled = Some(PolledQueue::new(socket, &kernel.interrupts));
             }
         }
-        Ok(is_current)
+        Ok(())
     }
 
     fn report(&self, polling: Polling) -> Report {
@@ -398,10 +400,10 @@ impl Attached {
         let copies = if self.is_zero_copy { "zero copy" } else { "copy mode" };
         Report {
             mode: format!("{hook}, {copies}, queues: {}{why}", self.sockets),
-            mtu: Some(self.plan.mtu),
+            mtu: self.plan.mtu,
             obstacle: self.plan.obstacle.clone(),
             drawback: self.drawback.clone(),
-            is_polled: Some(polling.is_on),
+            is_polled: polling.is_on,
             polling_drawback: polling.drawback,
         }
     }

@@ -11,7 +11,6 @@
 //! refuse in place of its message; the node then gives up its sockets of that interface.
 //!
 //! Invariants: the loader only compares requests with those that its own configuration allows.
-//! Release 0.2 knows only greetings, and is recognised by the bare words "sockets" and "ready".
 //! Limits: a message has [`MESSAGE_BYTES`]; [`TIMEOUT`].
 
 use super::{BusyPoll, QUEUES_MAX, Redirect};
@@ -33,11 +32,13 @@ const CONTROL_BYTES: usize = rustix::cmsg_space!(ScmRights(QUEUES_MAX));
 const TIMEOUT: Duration = Duration::from_secs(15);
 
 const REFUSED: &str = "refused: ";
-/// The loader's offer of sockets, which also says that it answers a [`Request`].
+/// The loader's offer of sockets.
 pub(super) const SOCKETS: &str = "sockets 2";
-/// The node's answer to an offer. It also says that the node can read VLAN tags, packets that span
-/// several frames, and a [`Report`].
+/// The node's answer to an offer.
 pub(super) const READY: &str = "ready 2";
+/// Why a message is not understood.
+pub(super) const OTHER_RELEASE: &str =
+    "node and loader are of different releases. Upgrade and restart both";
 
 /// What a node asks about an interface.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +46,7 @@ pub(super) enum Request {
     /// The node has no sockets for the interface, and wants them.
     Attach,
     /// The node has sockets, asks whether they still get the interface's frames, and says whether
-    /// it wants to poll the card. A loader of release 0.4 knows only [`BusyPoll::Off`].
+    /// it wants to poll the card.
     Check(BusyPoll),
 }
 
@@ -76,37 +77,35 @@ pub(super) fn greeting(redirects: &[Redirect]) -> String {
 /// How an interface is served. In a message each field is a line.
 pub(super) struct Report {
     pub(super) mode: String,
-    /// `None` from a loader of release 0.2, which reports only the mode.
-    pub(super) mtu: Option<usize>,
+    pub(super) mtu: usize,
     pub(super) obstacle: Option<String>,
     pub(super) drawback: Option<String>,
-    /// Whether the node is to poll the card; `None` from a loader of release 0.4 or earlier.
-    pub(super) is_polled: Option<bool>,
+    /// Whether the node is to poll the card.
+    pub(super) is_polled: bool,
     pub(super) polling_drawback: Option<String>,
 }
 
 impl Report {
-    pub(super) fn parse(text: &str) -> Self {
+    pub(super) fn parse(text: &str) -> Option<Self> {
         let line = |nth| text.lines().nth(nth).filter(|line| !line.is_empty()).map(str::to_owned);
-        let mtu = line(1).and_then(|mtu| mtu.parse().ok());
-        Self {
-            mode: line(0).unwrap_or_default(),
-            mtu,
+        Some(Self {
+            mode: line(0)?,
+            mtu: line(1)?.parse().ok()?,
             obstacle: line(2),
             drawback: line(3),
-            is_polled: line(4).and_then(|is_polled| is_polled.parse().ok()),
+            is_polled: line(4)?.parse().ok()?,
             polling_drawback: line(5),
-        }
+        })
     }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mtu = self.mtu.map(|mtu| mtu.to_string());
-        let is_polled = self.is_polled.map(|is_polled| is_polled.to_string());
-        let rest = [&mtu, &self.obstacle, &self.drawback, &is_polled, &self.polling_drawback];
-        let rest = rest.map(|it| it.as_deref().unwrap_or(""));
-        write!(f, "{}\n{}", self.mode, rest.join("\n"))
+        let Self { mode, mtu, is_polled, .. } = self;
+        let [obstacle, drawback, polling_drawback] =
+            [&self.obstacle, &self.drawback, &self.polling_drawback]
+                .map(|it| it.as_deref().unwrap_or(""));
+        write!(f, "{mode}\n{mtu}\n{obstacle}\n{drawback}\n{is_polled}\n{polling_drawback}")
     }
 }
 

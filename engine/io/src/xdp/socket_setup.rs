@@ -8,7 +8,9 @@
 //! Limits: [`INTERVAL`], [`BACKOFF`], [`DROPS_LAST`].
 
 use super::interface_ioctls::Ioctls;
-use super::loader_protocol::{LoaderLink, Message, READY, Report, Request, SOCKETS, greeting};
+use super::loader_protocol::{
+    LoaderLink, Message, OTHER_RELEASE, READY, Report, Request, SOCKETS, greeting,
+};
 use super::socket::{Frames, Socket};
 use super::{BusyPoll, Device, Redirect, failing};
 use rustix::net::sockopt::{socket_error, xdp_statistics};
@@ -57,8 +59,6 @@ pub struct SocketSetup {
     path: PathBuf,
     greeting: String,
     link: Option<LoaderLink>,
-    /// True if the loader is of release 0.2, which answers only the initial request (the greeting).
-    is_loader_old: bool,
     ports: Vec<Port>,
 }
 
@@ -76,8 +76,6 @@ struct Port {
     retry_at: Instant,
     /// The descriptors of the card's receive ring for which the sockets were sized.
     card_ring: usize,
-    /// True if the loader knows requests for busy polling.
-    can_ask_to_poll: bool,
     /// The device's count of rounds at the last check.
     rounds: u64,
 }
@@ -110,14 +108,13 @@ impl SocketSetup {
                 last_drop: None,
                 retry_at: Instant::now(),
                 card_ring: 0,
-                can_ask_to_poll: false,
                 rounds: 0,
             })
         };
         let ports = redirects.iter().map(port).collect::<io::Result<_>>()?;
         let path = path.to_owned();
         let greeting = greeting(redirects);
-        let mut keeper = Self { path, greeting, link: None, is_loader_old: false, ports };
+        let mut keeper = Self { path, greeting, link: None, ports };
         keeper.connect();
         keeper.ports.iter_mut().for_each(|port| _ = port.publish());
         Ok(keeper)
@@ -163,19 +160,14 @@ impl SocketSetup {
         let at = format!("connecting to the loader at {}", self.path.display());
         let link =
             LoaderLink::new(UnixStream::connect(&self.path).map_err(failing(at, START_IT))?)?;
-        self.is_loader_old = false;
         let mut refusal = None;
         for port in &mut self.ports {
             // The loader hangs up after some refusals. Report the refusal then, not the I/O error.
             let asked = port.ask(&link, &self.greeting);
-            self.is_loader_old |= asked.map_err(|error| refusal.take().unwrap_or(error))?;
+            asked.map_err(|error| refusal.take().unwrap_or(error))?;
             if port.state.mode.is_none() {
                 refusal = port.state.obstacle.clone().map(io::Error::other);
             }
-        }
-        if let Some(refusal) = refusal.filter(|_| self.is_loader_old) {
-            self.ports.iter_mut().for_each(|port| port.retry_at = Instant::now() + BACKOFF);
-            return Err(refusal);
         }
         link.wait_without_limit()?;
         self.link = Some(link);
@@ -183,10 +175,7 @@ impl SocketSetup {
     }
 
     fn check(&mut self) -> io::Result<()> {
-        let Some(link) = self.link.as_ref().filter(|_| !self.is_loader_old) else {
-            self.ports.iter_mut().for_each(Port::check_sockets);
-            return Ok(());
-        };
+        let Some(link) = &self.link else { return Ok(()) };
         for (nth, port) in self.ports.iter_mut().enumerate() {
             if port.state.mode.is_some() {
                 let wanted = port.wanted_polling();
@@ -211,14 +200,12 @@ impl SocketSetup {
 }
 
 impl Port {
-    /// Sends a request and handles the answer. Returns true if the loader is of release 0.2.
-    fn ask(&mut self, link: &LoaderLink, request: &str) -> io::Result<bool> {
+    /// Sends a request and handles the answer.
+    fn ask(&mut self, link: &LoaderLink, request: &str) -> io::Result<()> {
         link.send(request, &[])?;
         let mut answer = link.receive()?;
         let mut sockets = Vec::new();
-        let mut is_old = false;
-        if answer.text.starts_with("sockets") {
-            is_old = answer.text != SOCKETS;
+        if answer.text == SOCKETS {
             match self.set_up(answer) {
                 Ok(all) => {
                     sockets = all;
@@ -233,17 +220,14 @@ impl Port {
         }
         if let Some(why) = answer.refusal() {
             self.lose(format!("the loader refused: {why}"));
-            return Ok(is_old);
+            return Ok(());
         }
         let Report { mode, mtu, obstacle, drawback, is_polled, polling_drawback } =
-            Report::parse(&answer.text);
-        let own_mtu = || Ioctls::new()?.mtu(&self.redirect.interface);
-        self.device.set_mtu(mtu.map_or_else(own_mtu, Ok)?);
+            Report::parse(&answer.text).ok_or_else(|| io::Error::other(OTHER_RELEASE))?;
+        self.device.set_mtu(mtu);
         answer.files.iter().try_for_each(|table| self.device.share_clients(table))?;
         self.sockets.extend(sockets.iter().map(Socket::descriptor));
         self.device.add(sockets)?;
-        self.can_ask_to_poll = is_polled.is_some();
-        let is_polled = is_polled == Some(true);
         self.device.meter().is_polled.set(is_polled.into());
         let mode = Some(mode);
         self.state = State {
@@ -254,7 +238,7 @@ impl Port {
             polling_drawback,
             has_recent_drops: false,
         };
-        Ok(is_old)
+        Ok(())
     }
 
     /// No polling while the tile does not run, as during recovery: the card needs its interrupts
@@ -262,7 +246,7 @@ impl Port {
     fn wanted_polling(&mut self) -> BusyPoll {
         let rounds = self.device.meter().rounds.get();
         let is_running = std::mem::replace(&mut self.rounds, rounds) != rounds;
-        if self.can_ask_to_poll && is_running { self.redirect.busy_poll } else { BusyPoll::Off }
+        if is_running { self.redirect.busy_poll } else { BusyPoll::Off }
     }
 
     /// Sets up the memory and the rings of the sockets that the loader has sent.

@@ -31,10 +31,7 @@ pub fn why_stale(data: &Path) -> Option<String> {
 
 fn doubt(data: &Path) -> Option<String> {
     let Answer::Status(status) = ask(data, Request::Status).ok()? else { return None };
-    let Ok(Answer::HealthIssues(issues)) = ask(data, Request::HealthIssues) else {
-        // An older build does not know `HealthIssues`, so judge by its status alone.
-        return status.leader.is_none().then(|| "This node knows no primary.".into());
-    };
+    let Answer::HealthIssues(issues) = ask(data, Request::HealthIssues).ok()? else { return None };
     let mut doubts = issues.into_iter().filter(|issue| match issue.code.as_str() {
         "joining" | "catching_up" | "history_fetching" | "history_missing" => true,
         // On a leader these health issues stop order entry, but its log is still current.

@@ -125,20 +125,26 @@ pub(crate) fn audit(args: &AuditArgs) -> Result<Outcome> {
 
 /// Prints all pages of `what`: balances or reservations.
 pub(crate) fn list(what: &str, args: &BalanceArgs) -> Result<Outcome> {
-    let BalanceArgs { account, asset, firm, owing, read: ReadArgs { stale, connection }, .. } =
-        args;
+    let BalanceArgs {
+        account,
+        asset,
+        firm,
+        owing,
+        frozen,
+        read: ReadArgs { stale, connection },
+        ..
+    } = args;
     if !args.archive.is_empty() {
         return list_archived(what, args);
     }
     let format = if connection.json { "jsonl" } else { "csv" };
-    let mut path = format!("/admin/ledger/{what}?format={format}&stale={stale}&owing={owing}");
+    let mut path =
+        format!("/admin/ledger/{what}?format={format}&stale={stale}&owing={owing}&frozen={frozen}");
     for (name, value) in
         [("account", &account.map(|it| it.to_string())), ("asset", asset), ("firm", firm)]
     {
         path.extend(value.as_ref().map(|it| format!("&{name}={}", encode(it))));
     }
-    // Older nodes refuse this parameter.
-    path.extend(args.frozen.then_some("&frozen=true"));
     // Nothing is printed before the last page, so that a part never passes for the whole.
     let mut node = Node::find(connection, TIMEOUT)?;
     let mut rows = String::new();

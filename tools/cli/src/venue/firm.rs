@@ -89,7 +89,6 @@ impl FirmArgs {
         let mut firm = self.settings.document();
         firm.name = Some(self.name.clone());
         firm.with_balances = self.with_balances.then_some(true);
-        // Older nodes refuse the key of the quotas, so it is sent only if one is given.
         firm.quotas = Some(self.quotas.document()).filter(|it| *it != Quotas::default());
         let Some(accounts) = &self.accounts else { return Ok(firm) };
         let (ranges, listed): (Vec<_>, Vec<_>) = accounts.iter().partition(|it| it.contains('-'));

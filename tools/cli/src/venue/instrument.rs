@@ -221,7 +221,6 @@ fn ratio(text: &str) -> Result<(u32, u32), &'static str> {
     both.ok_or("write two whole numbers, such as 4:1 or 3:2")
 }
 
-/// Adds only the flags that are set, because an older node refuses a key that it lacks.
 fn with_consent(instrument: Instrument, consent: &ConsentArgs) -> Instrument {
     Instrument {
         cancel_orders: consent.cancel_orders.then_some(true),

@@ -72,16 +72,10 @@ pub(super) fn run(verb: &FileVerb) -> Result<Outcome> {
             if *loosen {
                 read.document.venue.get_or_insert_default().loosen = Some(true);
             }
-            let body = serde_json::to_value(&read.document)?;
-            // Older nodes refuse a calendar's consent, so it goes only to one that asks for it.
             read.document.calendar.iter_mut().for_each(|it| it.cancel_orders = cancels);
-            let consenting = serde_json::to_value(&read.document)?;
+            let body = serde_json::to_value(&read.document)?;
             call(&change.connection, |node| {
-                let mut answer = node.change("PATCH /admin/venue", &body, change, None);
-                let problem = answer.as_ref().err().and_then(|it| it.downcast_ref::<Problem>());
-                if consent.cancel_orders && problem.is_some_and(|it| it.code == "orders_live") {
-                    answer = node.change("PATCH /admin/venue", &consenting, change, None);
-                }
+                let answer = node.change("PATCH /admin/venue", &body, change, None);
                 let answer = answer.map_err(|error| with_line(error, &read))?;
                 Ok((with_left_out(answer, &read.left_out), print::applied))
             })

@@ -134,8 +134,6 @@ fn ask(gateway: &Gateway, trouble: &mut Trouble) -> bool {
     let asked_at = gateway.market.change(|market| market.version());
     let feed = match gateway.nodes.read_soon::<FixFeed>("fix/feed") {
         Ok(feed) => feed,
-        // A node of an older release lacks the route.
-        Err(problem) if problem.status == 404 => FixFeed::default(),
         Err(problem) => {
             trouble.begin(format!("The feed's position cannot be read. {problem}"));
             thread::sleep(ASK_EVERY / 5);
