@@ -128,7 +128,7 @@ fn run(connection: &mut Connection<Binary<'_>, Firm<'_>>) -> io::Result<End> {
                 connection.host.watch.is_registered = false;
             }
             Next::Wait => {
-                connection.host.watch.reference_data(&connection.link.binary.client)?;
+                connection.host.watch.register(&connection.link.binary.client)?;
                 let Firm { copy, recall, lookup, watch, .. } = &connection.host;
                 let has_thread = copy.is_some() || recall.is_some() || lookup.is_running();
                 let longest = if watch.was_locked_out {

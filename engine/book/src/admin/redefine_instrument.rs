@@ -100,9 +100,8 @@ impl Book {
         if let Some(book) = self.narrowed_by(&rules) {
             self.lift_budget();
             self.admin.coming_rules = Some(rules);
-            let continue_redefinition =
-                Redefinition { book, at: None, pre_cancels: None, ends_all: false };
-            return self.first_then(Task::Work(book), Task::Redefinition(continue_redefinition));
+            let redefinition = Redefinition { book, at: None, pre_cancels: None, ends_all: false };
+            return self.first_then(Task::Work(book), Task::Redefinition(redefinition));
         }
         match self.book_of(asked.symbol) {
             Some(book) => self.set_rules(book, &rules),
@@ -118,13 +117,13 @@ impl Book {
         self.scheduler.stop_metering();
         let book = self.admin.coming_rules.as_ref().and_then(|rules| self.narrowed_by(rules));
         book.filter(|it| !self.backlog(*it).leaving.is_uncrossing()).map_or(Step::Done, |book| {
-            let continue_redefinition = Redefinition {
+            let redefinition = Redefinition {
                 book,
                 at: None,
                 pre_cancels: Some(PRE_CANCELS_MAX),
                 ends_all: false,
             };
-            self.continue_with(Task::Redefinition(continue_redefinition))
+            self.continue_with(Task::Redefinition(redefinition))
         })
     }
 

@@ -311,9 +311,7 @@ impl Book {
             Task::MassCancel(at) => self.mass_cancel(at, emit),
             Task::Change(book, change) => self.queue_change(book, change),
             Task::Redefine(definition) => self.redefine(&definition, emit),
-            Task::Redefinition(continue_redefinition) => {
-                self.continue_redefinition(continue_redefinition, emit)
-            }
+            Task::Redefinition(redefinition) => self.continue_redefinition(redefinition, emit),
             Task::Freeze(book) => self.end_quotes_and_freeze(book, emit),
             Task::Quote(quoting) => self.continue_quote(quoting, emit),
             Task::Handover(handover) => self.hand_over(handover, emit),

@@ -85,7 +85,7 @@ impl<'a> Watch<'a> {
     }
 
     /// Makes changes of the market end the client's waits. The first wait after it ends at once.
-    pub(crate) fn reference_data(&mut self, client: &Client) -> io::Result<()> {
+    pub(crate) fn register(&mut self, client: &Client) -> io::Result<()> {
         if let Some(waker) = self.waker.as_ref().filter(|_| !self.is_registered) {
             let event = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
             client.watch(waker.event.get_or_init(|| event).as_fd())?;
