@@ -338,11 +338,6 @@ fn begins_with_date(text: &str) -> bool {
 
 /// True if a title is the key with one letter added, dropped or changed, or with two swapped.
 fn is_misspelt(title: &str, key: &str) -> bool {
-    let [title, key] = [title, key].map(|it| letters(it).collect::<Vec<char>>());
-    let same = title.iter().zip(&key).take_while(|(a, b)| a == b).count();
-    let is_one_edit = match (&title[same..], &key[same..]) {
-        ([a, b, rest @ ..], [c, d, other @ ..]) if (a, b) == (d, c) && rest == other => true,
-        (a, b) => a.get(1..) == Some(b) || b.get(1..) == Some(a) || a.get(1..) == b.get(1..),
-    };
-    is_one_edit && key.len() >= MISSPELT_LETTERS_MIN
+    let [title, key] = [title, key].map(|it| letters(it).collect::<String>());
+    key.len() >= MISSPELT_LETTERS_MIN && strsim::osa_distance(&title, &key) <= 1
 }
