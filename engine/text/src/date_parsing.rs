@@ -7,25 +7,35 @@
 //! Limits: months and weekdays have English names.
 
 use crate::shown;
+use DateOrder::{DayMonthYear, MonthDayYear, YearMonthDay};
 use anyhow::{Context, Result, bail, ensure};
-use jiff::civil::Date;
+use jiff::civil::{Date, Weekday};
+use jiff::fmt::strtime::{self, BrokenDownTime};
 
-const MONTHS: [&str; 12] = [
-    "january",
-    "february",
-    "march",
-    "april",
-    "may",
-    "june",
-    "july",
-    "august",
-    "september",
-    "october",
-    "november",
-    "december",
+/// Each shape of a date, the order that it needs, and its format. The first that fits counts. The
+/// format alone cannot decide, because jiff's `%Y` also takes the 15 of `15/01/26`.
+const FORMATS: &[(&str, Option<DateOrder>, &str)] = &[
+    (COMPACT, None, "%Y%m%d"),
+    ("0000 00 00", None, "%Y %m %d"),
+    ("0000 Jan 00", None, "%Y %b %d"),
+    ("00 Jan 0000", None, "%d %b %Y"),
+    // `Oct 1-7` is a range of days, so a month's name comes first only before a whole year.
+    ("Jan 00 0000", None, "%b %d %Y"),
+    ("00 Jan 00", Some(YearMonthDay), "%y %b %d"),
+    ("00 Jan 00", None, "%d %b %y"),
+    // The countries that write points put the day first.
+    (WITH_POINTS, Some(MonthDayYear), "%m %d %Y"),
+    (WITH_POINTS, None, "%d %m %Y"),
+    (YEAR_LAST, Some(DayMonthYear), "%d %m %Y"),
+    (YEAR_LAST, Some(MonthDayYear), "%m %d %Y"),
+    ("00 00 00", Some(DayMonthYear), "%d %m %y"),
+    ("00 00 00", Some(MonthDayYear), "%m %d %y"),
+    ("00 00 00", Some(YearMonthDay), "%y %m %d"),
 ];
-const WEEKDAYS: [&str; 7] =
-    ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
+const COMPACT: &str = "00000000";
+const WITH_POINTS: &str = "00.00.0000";
+const YEAR_LAST: &str = "00 00 0000";
+
 /// The words that may follow the number of a day.
 const ORDINAL_WORDS: [&str; 5] = ["st", "nd", "rd", "th", "of"];
 /// What may stand between the parts of a date, apart from white space.
@@ -41,30 +51,13 @@ pub enum DateOrder {
     YearMonthDay,
 }
 
-/// What a text says of a date, which need not exist.
-enum Spelling {
-    Certain {
-        year: i16,
-        month: i16,
-        day: i16,
-    },
-    /// Day and month with points, as the countries write them that put the day first.
-    WithPoints([i16; 3]),
-    /// A month's name between two numbers of up to two digits, of which the day is usually first.
-    AroundMonth([i16; 3]),
-    /// Day and month in either order, and then a year of four digits.
-    YearLast([i16; 3]),
-    /// Three numbers of up to two digits.
-    Short([i16; 3]),
-}
-
-/// A number of a date, or the name of a month.
-#[derive(Clone, Copy)]
-enum Part {
-    /// A number of one or two digits.
-    Small(i16),
-    Year(i16),
-    Month(i16),
+/// A date without its marks and ordinals. It need not exist.
+struct Spelling {
+    /// One of the shapes in [`FORMATS`].
+    shape: &'static str,
+    /// Such as `05 jan 2026`: day and month have two digits, or the month three letters.
+    words: String,
+    weekday: Option<Weekday>,
 }
 
 /// True if the text has the form of a date, whether or not that date exists.
@@ -76,75 +69,83 @@ pub fn is_like_date(text: &str) -> bool {
 /// Parses a date. `order` decides only where the text has several meanings.
 pub(crate) fn parse_date(text: &str, order: Option<DateOrder>) -> Result<Date> {
     let no_date = || format!("{} is no date. Write a date as YYYY-MM-DD", shown(text));
-    let spelling = spelling(text).with_context(no_date)?;
-    let (year, month, day) = match (spelling, order.or_else(|| proved_order(text))) {
-        (Spelling::AroundMonth([year, month, day]), Some(DateOrder::YearMonthDay))
-        | (Spelling::AroundMonth([day, month, year]), _) => (2000 + year, month, day),
-        (Spelling::WithPoints([month, day, year]), Some(DateOrder::MonthDayYear))
-        | (Spelling::WithPoints([day, month, year]), _)
-        | (Spelling::Certain { year, month, day }, _)
-        | (Spelling::YearLast([day, month, year]), Some(DateOrder::DayMonthYear))
-        | (Spelling::YearLast([month, day, year]), Some(DateOrder::MonthDayYear)) => {
-            (year, month, day)
-        }
-        (Spelling::YearLast([day, month, year]), _) if day == month => (year, month, day),
-        (Spelling::Short([day, month, year]), Some(DateOrder::DayMonthYear))
-        | (Spelling::Short([month, day, year]), Some(DateOrder::MonthDayYear))
-        | (Spelling::Short([year, month, day]), Some(DateOrder::YearMonthDay)) => {
-            (2000 + year, month, day)
-        }
-        _ => bail!(
-            "the date {} is ambiguous. Give --date-order, or write it as YYYY-MM-DD",
-            shown(text)
-        ),
+    let Spelling { shape, words, weekday } = spelling(text).with_context(no_date)?;
+    let order = match shape {
+        YEAR_LAST if words[..2] == words[3..5] => Some(DayMonthYear),
+        YEAR_LAST => order.or_else(|| proved_order(text)),
+        _ => order,
     };
-    let date = Date::new(year, month as i8, day as i8).ok().with_context(no_date)?;
-    let weekday = WEEKDAYS[date.weekday().to_monday_zero_offset() as usize];
+    let found = FORMATS.iter().find(|it| it.0 == shape && (it.1.is_none() || it.1 == order));
+    let Some((_, _, format)) = found else {
+        bail!("the date {} is ambiguous. Give --date-order, or write it as YYYY-MM-DD", shown(text))
+    };
+    let mut date = Date::strptime(format, words).ok().with_context(no_date)?;
+    // jiff takes the years 69 to 99 for the last century's.
+    if format.contains("%y") {
+        date = date.with().year(2000 + date.year() % 100).build()?;
+    }
     ensure!(
-        named_weekday(text).is_none_or(|it| it == weekday),
-        "{} is read as {date}, but that is a {weekday}. Correct it, or give --date-order",
-        shown(text)
+        weekday.is_none_or(|it| it == date.weekday()),
+        "{} is read as {date}, but that is a {}. Correct it, or give --date-order",
+        shown(text),
+        date.strftime("%A").to_string().to_lowercase()
     );
     Ok(date)
 }
 
-fn named_weekday(text: &str) -> Option<&'static str> {
-    let text = text.to_ascii_lowercase();
-    let mut words = text.split(|it: char| !it.is_ascii_alphabetic()).filter(|it| it.len() >= 3);
-    words.find_map(|word| WEEKDAYS.into_iter().find(|name| name.starts_with(word)))
-}
-
 /// The order that a date such as 25/12/2026 proves for the table in which it stands.
 pub(crate) fn proved_order(text: &str) -> Option<DateOrder> {
-    match spelling(text)? {
-        Spelling::YearLast([13..=31, 1..=12, _]) => Some(DateOrder::DayMonthYear),
-        Spelling::YearLast([1..=12, 13..=31, _]) => Some(DateOrder::MonthDayYear),
+    let words = spelling(text).filter(|it| it.shape == YEAR_LAST)?.words;
+    match ["%d %m %Y", "%m %d %Y"].map(|format| strtime::parse(format, &words).is_ok()) {
+        [true, false] => Some(DayMonthYear),
+        [false, true] => Some(MonthDayYear),
         _ => None,
     }
 }
 
+/// `None` if the text has anything that no date has.
 fn spelling(text: &str) -> Option<Spelling> {
-    use Part::{Month, Small, Year};
-    let text = without_midnight(text.trim());
-    if text.len() == "YYYYMMDD".len() && text.bytes().all(|it| it.is_ascii_digit()) {
-        let year = text[..4].parse().ok().filter(|it| COMPACT_YEARS.contains(it))?;
-        let month = text[4..6].parse().ok()?;
-        let day = text[6..].parse().ok()?;
-        return Some(Spelling::Certain { year, month, day });
+    if !text.bytes().any(|it| it.is_ascii_digit()) {
+        return None;
     }
-    Some(match parts(text)?[..] {
-        [Year(year), Small(month) | Month(month), Small(day)]
-        | [Small(day), Month(month), Year(year)]
-        | [Month(month), Small(day), Year(year)] => Spelling::Certain { year, month, day },
-        // `Oct 1-7` is a range of days, so a month's name comes first only before a whole year.
-        [Small(first), Month(month), Small(last)] => Spelling::AroundMonth([first, month, last]),
-        [Small(first), Small(second), Year(year)] if text.matches('.').count() >= 2 => {
-            Spelling::WithPoints([first, second, year])
+    let text = without_midnight(text.trim()).to_ascii_lowercase();
+    if text.len() == COMPACT.len() && text.bytes().all(|it| it.is_ascii_digit()) {
+        text[..4].parse().ok().filter(|it| COMPACT_YEARS.contains(it))?;
+        return Some(Spelling { shape: COMPACT, words: text, weekday: None });
+    }
+    let mut shape = String::new();
+    let mut words = String::new();
+    let mut weekday = None;
+    let parts = text.split(|it: char| it.is_whitespace() || MARKS.contains(&it));
+    let is_one_run = |a: &u8, b: &u8| a.is_ascii_digit() == b.is_ascii_digit();
+    for run in parts.flat_map(|it| it.as_bytes().chunk_by(is_one_run)) {
+        let word = std::str::from_utf8(run).ok()?;
+        if run[0].is_ascii_digit() {
+            shape.push_str(match word.len() {
+                1 | 2 => "00 ",
+                4 => "0000 ",
+                _ => return None,
+            });
+            words.extend([if word.len() == 1 { "0" } else { "" }, word, " "]);
+        } else if named(word, "%b", "%B").is_some() {
+            shape.push_str("Jan ");
+            words.extend([&word[..3], " "]);
+        } else if !ORDINAL_WORDS.contains(&word) {
+            weekday = weekday.or(named(word, "%a", "%A")?.weekday());
         }
-        [Small(first), Small(second), Year(year)] => Spelling::YearLast([first, second, year]),
-        [Small(first), Small(second), Small(third)] => Spelling::Short([first, second, third]),
-        _ => return None,
-    })
+    }
+    words.pop();
+    let shape = match shape.trim_end() {
+        YEAR_LAST if text.matches('.').count() >= 2 => WITH_POINTS,
+        shape => FORMATS.iter().find(|it| it.0 == shape)?.0,
+    };
+    Some(Spelling { shape, words, weekday })
+}
+
+/// The month or weekday whose name begins with `word`. jiff alone knows no `sept` and no `thurs`.
+fn named(word: &str, short_format: &str, long_format: &str) -> Option<BrokenDownTime> {
+    let named = strtime::parse(short_format, word.get(..3)?).ok()?;
+    named.to_string(long_format).ok()?.to_lowercase().starts_with(word).then_some(named)
 }
 
 /// Removes the time 00:00:00, which databases and data frames add to a date.
@@ -152,29 +153,6 @@ fn without_midnight(text: &str) -> &str {
     let Some((date, time)) = text.rsplit_once([' ', 'T']) else { return text };
     let is_midnight = time.contains(':') && time.chars().all(|it| "0:.Z+".contains(it));
     if is_midnight { date } else { text }
-}
-
-/// The numbers and the month of a text; `None` if it has anything that no date has.
-fn parts(text: &str) -> Option<Vec<Part>> {
-    let mut parts = Vec::new();
-    for word in text.split(|it: char| it.is_whitespace() || MARKS.contains(&it)) {
-        for run in word.as_bytes().chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit()) {
-            let run = std::str::from_utf8(run).ok()?.to_ascii_lowercase();
-            let abbreviates = |name: &&str| run.len() >= 3 && name.starts_with(&run);
-            if run.starts_with(|it: char| it.is_ascii_digit()) {
-                parts.push(match run.len() {
-                    1 | 2 => Part::Small(run.parse().ok()?),
-                    4 => Part::Year(run.parse().ok()?),
-                    _ => return None,
-                });
-            } else if let Some(nth) = MONTHS.iter().position(abbreviates) {
-                parts.push(Part::Month(nth as i16 + 1));
-            } else if !WEEKDAYS.iter().any(abbreviates) && !ORDINAL_WORDS.contains(&run.as_str()) {
-                return None;
-            }
-        }
-    }
-    Some(parts)
 }
 
 #[cfg(test)]
@@ -208,6 +186,8 @@ mod tests {
         ] {
             assert_eq!(parsed(text, None).as_deref(), Ok("2026-01-15"), "{text}");
         }
+        assert_eq!(parsed("Tues 1 Sept 2026", None).as_deref(), Ok("2026-09-01"));
+        assert_eq!(parsed("31-Dec-99", None).as_deref(), Ok("2099-12-31"));
         assert_eq!(parsed("05/05/2026", None).as_deref(), Ok("2026-05-05"));
         assert_eq!(parsed("01.02.2026", None).as_deref(), Ok("2026-02-01"));
     }
@@ -244,6 +224,8 @@ mod tests {
         for text in ["", "46037", "2026-01", "Holidays 2026", "2026-12-24 13:00", "10000001"] {
             assert!(!is_like_date(text), "{text}");
         }
+        assert!(!is_like_date("Market 1 2026"));
+        assert!(is_like_date("2026-13-01"), "a mistyped row is not taken for a title");
         for text in ["2026-02-30", "2026-01-15 - 2026-01-16", "1月", "Oct 1-7", "Feb 16-20"] {
             assert!(parsed(text, None).unwrap_err().contains("is no date"), "{text}");
         }
