@@ -6,8 +6,9 @@
 //! garble its paths.
 //! Limits: [`FILE_BYTES_MAX`].
 
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, Cursor, Read};
 use std::path::Path;
@@ -79,10 +80,11 @@ pub fn read_table_or_text(
     let read =
         File::open(path).and_then(|it| it.take(bytes_max as u64 + 1).read_to_end(&mut bytes));
     match read {
-        Ok(_) if bytes.len() <= bytes_max => {
-            let table = || western(&bytes).filter(|text| is_table(text)).map(|it| it.to_string());
-            decode(&bytes).or_else(|why| table().ok_or(Error::Text { file, why }))
-        }
+        Ok(_) if bytes.len() <= bytes_max => decode(&bytes).or_else(|why| {
+            let text = is_western(&bytes).then(|| plain_lines(&utf_8_or_western(&bytes)));
+            let table = text.map(Zeroizing::new).filter(|it| is_table(it));
+            table.map(|it| it.to_string()).ok_or(Error::Text { file, why })
+        }),
         Ok(_) => {
             let why = format!("it has more than {} MiB", bytes_max >> 20);
             Err(Error::Io { file, error: io::Error::new(io::ErrorKind::FileTooLarge, why) })
@@ -91,15 +93,20 @@ pub fn read_table_or_text(
     }
 }
 
-/// The bytes as Windows-1252. `None` if they have UTF-8 too, or whole words beyond ASCII, as other
-/// code pages have.
-fn western(bytes: &[u8]) -> Option<Zeroizing<String>> {
+/// The one guess of a code page: what is not UTF-8 is Windows-1252. Separators and digits are the
+/// same in other code pages, and this one also has the no-break space that groups digits.
+pub(crate) fn utf_8_or_western(bytes: &[u8]) -> Cow<'_, str> {
+    let western = |_| WINDOWS_1252.decode_without_bom_handling(bytes).0;
+    std::str::from_utf8(bytes).map_or_else(western, Cow::Borrowed)
+}
+
+/// False if that guess would garble names: the bytes have UTF-8 too, or whole words beyond ASCII.
+fn is_western(bytes: &[u8]) -> bool {
     let is_utf_8 = |line: &[u8]| !line.is_ascii() && std::str::from_utf8(line).is_ok();
-    let is_western = encoding(bytes) == Ok(None)
+    encoding(bytes) == Ok(UTF_8)
         && !bytes.contains(&0)
         && !bytes.split(|byte| *byte == b'\n').any(is_utf_8)
-        && bytes.windows(3).all(|run| run.iter().any(u8::is_ascii));
-    is_western.then(|| plain_lines(&WINDOWS_1252.decode_without_bom_handling(bytes).0).into())
+        && bytes.windows(3).all(|run| run.iter().any(u8::is_ascii))
 }
 
 /// The text in these bytes, with LF at the end of its lines.
@@ -107,38 +114,27 @@ fn western(bytes: &[u8]) -> Option<Zeroizing<String>> {
 /// # Errors
 /// If they are neither UTF-8 nor UTF-16, or damaged: with the line where that shows.
 pub fn decode(bytes: &[u8]) -> Result<String, EncodingError> {
-    let text = match encoding(bytes)? {
-        Some(utf_16) => {
-            // Drop a one-byte line end that another program may have appended to the UTF-16 text.
-            let is_padded = bytes.len() % 2 == 1 && bytes[bytes.len() - 1].is_ascii_whitespace();
-            let whole = &bytes[..bytes.len() - usize::from(is_padded)];
-            let (text, is_damaged) = utf_16.decode_without_bom_handling(whole);
-            if let Some(at) = text.find(char::REPLACEMENT_CHARACTER).filter(|_| is_damaged) {
-                let what = "the file is UTF-16 up to here, and invalid from here on";
-                return Err(EncodingError::new(
-                    line_after(&text.as_bytes()[..at]),
-                    what,
-                    SAVE_AS_UTF_8,
-                ));
-            }
-            text
-        }
-        None => std::str::from_utf8(bytes).map(Into::into).map_err(|error| {
-            let (before, rest) = bytes.split_at(error.valid_up_to());
-            if rest.contains(&0) {
-                return EncodingError::zeros(line_after(before));
-            }
-            let what = format!(
-                "this is not UTF-8: byte 0x{:02X} looks like a letter of a code page (\"ANSI\")",
-                rest[0]
-            );
-            EncodingError::new(line_after(before), what, SAVE_AS_UTF_8)
-        })?,
-    };
+    let encoding = encoding(bytes)?;
+    // Drop a one-byte line end that another program may have appended to a UTF-16 text.
+    let is_padded =
+        encoding != UTF_8 && bytes.len() % 2 == 1 && bytes[bytes.len() - 1].is_ascii_whitespace();
+    let bytes = &bytes[..bytes.len() - usize::from(is_padded)];
+    let (text, is_damaged) = encoding.decode_without_bom_handling(bytes);
     if let Some(at) = text.find('\0') {
         return Err(EncodingError::zeros(line_after(&text.as_bytes()[..at])));
     }
-    Ok(plain_lines(&text))
+    if !is_damaged {
+        return Ok(plain_lines(&text));
+    }
+    let (at, what) = if encoding == UTF_8 {
+        let at = Encoding::utf8_valid_up_to(bytes);
+        let like = "looks like a letter of a code page (\"ANSI\")";
+        (at, format!("this is not UTF-8: byte 0x{:02X} {like}", bytes[at]))
+    } else {
+        let at = text.find(char::REPLACEMENT_CHARACTER).expect("the decoder marks damage");
+        (at, "the file is UTF-16 up to here, and invalid from here on".into())
+    };
+    Err(EncodingError::new(line_after(&text.as_bytes()[..at]), what, SAVE_AS_UTF_8))
 }
 
 /// Converts every line end to LF. Removes byte-order marks, which also begin a line where files
@@ -160,13 +156,13 @@ fn line_after(before: &[u8]) -> usize {
     count(b'\n').max(count(b'\r')) + 1
 }
 
-/// Detects UTF-16 from a file's first bytes; `None` for other text. Refuses archives and the like.
-fn encoding(head: &[u8]) -> Result<Option<&'static Encoding>, EncodingError> {
+/// Detects UTF-16 from a file's first bytes; any other text is UTF-8. Refuses archives.
+fn encoding(head: &[u8]) -> Result<&'static Encoding, EncodingError> {
     const UNPACK: &str = "Unpack it first";
     let (what, fix) = match head {
         [0xFF, 0xFE, 0, 0, ..] | [0, 0, 0xFE, 0xFF, ..] => ("this is UTF-32", SAVE_AS_UTF_8),
-        [0xFF, 0xFE, ..] | [1..=u8::MAX, 0, 1..=u8::MAX, 0, ..] => return Ok(Some(UTF_16LE)),
-        [0xFE, 0xFF, ..] | [0, 1..=u8::MAX, 0, 1..=u8::MAX, ..] => return Ok(Some(UTF_16BE)),
+        [0xFF, 0xFE, ..] | [1..=u8::MAX, 0, 1..=u8::MAX, 0, ..] => return Ok(UTF_16LE),
+        [0xFE, 0xFF, ..] | [0, 1..=u8::MAX, 0, 1..=u8::MAX, ..] => return Ok(UTF_16BE),
         [b'P', b'K', 3, 4, ..] => {
             ("it is a workbook or a ZIP archive", "Unpack the archive, or save the sheet as CSV")
         }
@@ -178,7 +174,7 @@ fn encoding(head: &[u8]) -> Result<Option<&'static Encoding>, EncodingError> {
         [b'7', b'z', 0xbc, 0xaf, ..] => ("it is packed with 7-Zip", UNPACK),
         // The block magic distinguishes bzip2 from a token that begins with "BZh".
         [b'B', b'Z', b'h', b'1'..=b'9', b'1', b'A', ..] => ("it is packed with bzip2", UNPACK),
-        _ => return Ok(None),
+        _ => return Ok(UTF_8),
     };
     Err(EncodingError::new(1, what, fix))
 }
@@ -203,8 +199,8 @@ pub(crate) fn peek(mut from: impl Read) -> io::Result<(Vec<u8>, impl Read)> {
 pub(crate) fn decoded(bytes: impl Read + 'static) -> anyhow::Result<Box<dyn Read>> {
     let (head, bytes) = peek(bytes)?;
     Ok(match encoding(&head)? {
-        None => Box::new(bytes),
-        utf_16 => Box::new(DecodeReaderBytesBuilder::new().encoding(utf_16).build(bytes)),
+        encoding if encoding == UTF_8 => Box::new(bytes),
+        utf_16 => Box::new(DecodeReaderBytesBuilder::new().encoding(Some(utf_16)).build(bytes)),
     })
 }
 

@@ -4,10 +4,9 @@
 //! Invariants: numbers of lines are those that an editor shows.
 //! Limits: [`LINE_BYTES_MAX`], [`TEXT_BYTES_MAX`].
 
-use super::encoding::decoded;
+use super::encoding::{decoded, utf_8_or_western};
 use super::{EncodingError, LINE_BYTES_MAX, TEXT_BYTES_MAX};
 use anyhow::{Context, Result, ensure};
-use encoding_rs::WINDOWS_1252;
 use std::borrow::Cow;
 use std::io::{BufRead, BufReader, Read};
 
@@ -130,18 +129,12 @@ impl Lines {
     }
 }
 
-/// Decodes a line as UTF-8, or else as Windows-1252. The characters that matter to callers are the
-/// same in other code pages, and Windows-1252 also has the no-break space that groups digits.
+/// A line's text, without white space around it.
 fn decode(line: &[u8], keeps_tabs: bool) -> Cow<'_, str> {
-    let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
-    let text = match std::str::from_utf8(line) {
-        Ok(text) => Cow::Borrowed(text),
-        Err(_) => WINDOWS_1252.decode_without_bom_handling(line).0,
-    };
     // A byte-order mark appears inside a text where files were concatenated.
     let is_around = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{1A}');
     let is_indent = |c: char| is_around(c) && !(keeps_tabs && c == '\t');
-    match text {
+    match utf_8_or_western(line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line)) {
         Cow::Borrowed(text) => {
             text.trim_end_matches(is_around).trim_start_matches(is_indent).into()
         }

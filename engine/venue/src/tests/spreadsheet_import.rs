@@ -29,7 +29,11 @@ fn the_titles_decide_the_separator() {
 #[test]
 fn only_a_table_may_be_in_windows_1252() {
     assert_eq!(first_name(b"name;tick\r\nNestl\xE9;1\r\n").unwrap(), "Nestl\u{E9}");
-    for other in [&b"[[instrument]]\nname = 'Nestl\xE9'"[..], b"name;tick\n\xD1\xE1\xE5\xF0;1\n"] {
+    for other in [
+        &b"[[instrument]]\nname = 'Nestl\xE9'"[..],
+        b"name;tick\n\xD1\xE1\xE5\xF0;1\n",
+        b"name;tick\nNestl\xC3\xA9;1\nNestl\xC3;1\n",
+    ] {
         assert!(first_name(other).unwrap_err().contains("not UTF-8"));
     }
 }
