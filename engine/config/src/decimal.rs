@@ -1,9 +1,9 @@
 //! Decimal text to units of 10^-9, without floating point.
 
 use gavel_text::{Separators, plain};
-use gavel_types::Price;
+use gavel_types::{Money, Price};
 
-const DECIMALS_MAX: usize = 9;
+const DECIMALS_MAX: u8 = 9;
 
 /// Parses `"12.5"`, or the same number in another usual spelling, to 12_500_000_000.
 ///
@@ -23,18 +23,19 @@ pub fn parse_signed_decimal(text: &str) -> Result<Price, String> {
 
 fn parse(text: &str, is_signed: bool) -> Result<Price, String> {
     let plain = plain(text, Separators::Typed).map_err(|error| format!("{error:#}"))?;
-    let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
-    if whole.starts_with('-') && !is_signed {
+    if plain.starts_with('-') && !is_signed {
         return Err(format!("{text:?} is negative"));
     }
-    if fraction.len() > DECIMALS_MAX {
+    let (digits, decimals) =
+        Money::parse_signed(&plain).ok_or_else(|| format!("{text:?} has too many digits"))?;
+    if decimals > DECIMALS_MAX {
         return Err(format!(
             "{text:?} has more than nine decimals: the finest step is 0.000000001, so round it or \
              quote a larger lot"
         ));
     }
-    let nanos = format!("{whole}{fraction:0<DECIMALS_MAX$}").parse().ok();
-    nanos.filter(|it| *it != i64::MIN).map(Price).ok_or_else(|| {
+    let nanos = digits.get().saturating_mul(10_i128.pow((DECIMALS_MAX - decimals).into()));
+    i64::try_from(nanos).ok().filter(|it| *it != i64::MIN).map(Price).ok_or_else(|| {
         format!(
             "{text:?} is too large: the largest price or amount is 9223372036.854775807, so quote \
              in thousands or millions"
@@ -79,6 +80,8 @@ mod tests {
             ("0.1234567891", "nine decimals"),
             ("200000000000", "largest price or amount is 9223372036"),
             ("9223372036.854775808", "too large"),
+            ("1e38", "too large"),
+            ("1e39", "too many digits"),
         ] {
             assert!(parse_decimal(text).unwrap_err().contains(said), "{text}");
         }

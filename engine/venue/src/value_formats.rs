@@ -3,7 +3,7 @@
 use gavel_api::model::Scalar;
 use gavel_config::{InvalidField, parse_decimal, parse_signed_decimal};
 use gavel_text::{Separators, plain};
-use gavel_types::{Nanos, Price};
+use gavel_types::{Money, Nanos, Price};
 
 /// Formats `units * 10^-scale` as a decimal number, without trailing zeros.
 #[must_use]
@@ -30,16 +30,15 @@ pub fn snake_case(variant: &dyn std::fmt::Debug) -> String {
     name
 }
 
-/// The digits before and after a quantity's decimal point.
-pub(crate) fn digits(key: &'static str, text: &str) -> Result<(String, String), InvalidField> {
+/// A quantity's digits, and how many of them are decimals.
+pub(crate) fn digits(key: &'static str, text: &str) -> Result<(Money, u8), InvalidField> {
     let fix = "Write a positive decimal number";
     let plain = plain(text, Separators::Typed)
         .map_err(|why| InvalidField::new(key, format!("cannot be used: {why:#}"), fix))?;
     if plain.starts_with('-') {
         return Err(InvalidField::new(key, format!("is {text:?}"), fix));
     }
-    let (whole, fraction) = plain.split_once('.').unwrap_or((&plain, ""));
-    Ok((whole.into(), fraction.into()))
+    Money::parse(&plain).ok_or_else(|| InvalidField::new(key, "has too many digits", "Shorten it"))
 }
 
 /// Parses a decimal number and multiplies it by `10^scale`: "0.5" with scale 2 gives 50.
@@ -47,13 +46,13 @@ pub(crate) fn digits(key: &'static str, text: &str) -> Result<(String, String), 
 /// # Errors
 /// If the result is not a whole number that fits a `u64`. The error names the setting `key`.
 pub fn parse_quantity(key: &'static str, text: &str, scale: u8) -> Result<u64, InvalidField> {
-    let (whole, fraction) = digits(key, text)?;
-    let width = usize::from(scale);
-    if fraction.len() > width {
+    let (digits, decimals) = digits(key, text)?;
+    if decimals > scale {
         let what = format!("is {text}, and quantities have {scale} decimals");
-        return Err(InvalidField::new(key, what, format!("Set qty_scale to {}", fraction.len())));
+        return Err(InvalidField::new(key, what, format!("Set qty_scale to {decimals}")));
     }
-    format!("{whole}{fraction:0<width$}").parse().map_err(|_| {
+    let units = digits.get().saturating_mul(10_i128.saturating_pow((scale - decimals).into()));
+    u64::try_from(units).map_err(|_| {
         let what = format!("is {text}, which is too large with {scale} decimals");
         InvalidField::new(key, what, "Lower it, or lower qty_scale")
     })

@@ -194,7 +194,7 @@ fn quantities(
         .map(|it| it.0)
         .or_else(|| kept(|it| it.lot))
         .unwrap_or_else(|| "1".into());
-    let decimals = u8::try_from(digits("lot", &lot)?.1.len()).unwrap_or(u8::MAX);
+    let (_, decimals) = digits("lot", &lot)?;
     let scale = given.qty_scale.or(old.map(|it| it.qty_scale)).unwrap_or(decimals);
     if scale > QTY_SCALE_MAX {
         let key = if given.qty_scale.is_some() { "qty_scale" } else { "lot" };
