@@ -31,8 +31,8 @@ mod route;
 mod wait;
 
 use crate::{ClientError, Config};
-use gavel_client::{Application, Client, ClientConfig, Event};
-use gavel_types::{ClOrdId, MassActionScope, OrderId, SymbolId};
+use gavel_client::{Application, Client, ClientConfig, Event, Notice};
+use gavel_types::{ClOrdId, InstrumentQuery, MassActionScope, OrderId, SymbolId};
 use link::Link;
 use map::Map;
 use route::Route;
@@ -51,6 +51,8 @@ pub enum RouterError {
     NoSymbol,
     #[error("an OrderID changes when its symbol moves: name the order by its ClOrdID")]
     NoClOrdId,
+    #[error("a router lists no instruments: ask a cluster with a client of its own")]
+    InstrumentList,
     #[error("in_flight_max requests of the symbol wait for their answer")]
     Full,
     /// Unanswered requests may have been applied. Connect again, and ask for the orders' state.
@@ -167,6 +169,12 @@ impl Router {
         outcome
     }
 
+    /// Takes a bust or another notice that a poll has queued, with the name of its cluster. The
+    /// queues are those of [`Client::take_notice`].
+    pub fn take_notice(&mut self) -> Option<(&str, Notice)> {
+        self.links.iter_mut().find_map(|it| Some((it.cluster.as_str(), it.client.take_notice()?)))
+    }
+
     /// Ends every connection in good order, as [`Client::close`] does.
     pub fn close(self) {
         self.links.into_iter().for_each(|link| link.client.close());
@@ -199,6 +207,10 @@ fn prepare(request: &mut Application) -> Result<SymbolId, RouterError> {
         Application::Reduce(it) => (it.symbol, &mut it.order_id, it.orig_cl_ord_id),
         Application::OrderStatus(it) => (it.symbol, &mut it.order_id, it.cl_ord_id),
         Application::NewOrder(it) => return Ok(it.symbol),
+        // Its answer is a notice, which a link does not match to a request.
+        Application::MarketData(it) if InstrumentQuery::of(it).is_some() => {
+            return Err(RouterError::InstrumentList);
+        }
         Application::MarketData(it) => return Ok(it.symbol),
         Application::MassAction(it) if it.scope == MassActionScope::Security => {
             return Ok(it.symbol);
@@ -210,4 +222,17 @@ fn prepare(request: &mut Application) -> Result<SymbolId, RouterError> {
     };
     *order_id = OrderId(0);
     if name == ClOrdId(0) { Err(RouterError::NoClOrdId) } else { Ok(symbol) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use gavel_client::Instruments;
+    use std::assert_matches;
+
+    #[test]
+    fn a_request_for_instruments_is_refused_and_does_not_wait_for_ever() {
+        let mut request = Instruments::one(1, SymbolId(1)).message();
+        assert_matches!(prepare(&mut request), Err(RouterError::InstrumentList));
+    }
 }
