@@ -62,7 +62,6 @@ impl Flow {
         let in_flight_max = config.in_flight_max;
         let mut client = Client::connect(config)?;
         client.set_encryption(encryption);
-        client.use_schema_6();
         let began = Instant::now();
         while !client.is_established() {
             client.poll(&mut |_| {}).context("establishing a session")?;
@@ -89,7 +88,6 @@ impl Flow {
     pub fn fetch_history(address: SocketAddr, number: u8, reports: u64) -> Result<u64> {
         let config = ClientConfig::new(address, SessionUuid([number; 16]));
         let mut client = Client::connect(config)?;
-        client.use_schema_6();
         let mut got = 0;
         let mut lost = 0;
         let mut moved = (0, Instant::now());

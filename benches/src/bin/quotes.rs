@@ -66,8 +66,7 @@ impl Maker {
         let addrs = cluster.addrs();
         let in_flight_max = 2 * (args.instruments * args.together) as usize;
         let config = ClientConfig::new(addrs[0], new_uuid());
-        let mut client = Client::connect(ClientConfig { addrs, in_flight_max, ..config })?;
-        client.prepare_updates();
+        let client = Client::connect(ClientConfig { addrs, in_flight_max, ..config })?;
         let symbols = (1..=args.instruments).map(SymbolId).collect();
         let mut maker = Self { client, symbols, uses_quotes, refreshes: 0 };
         maker.read_until(Client::is_established)?;

@@ -3,8 +3,8 @@
 //! Inputs -> outputs: a non-blocking socket and the process's clocks on one side, the application's
 //! calls on the other.
 //! Invariants: only [`Client::wait`], the other calls that take a timeout, and
-//! [`Client::close`] block; after [`Client::connect`], only notices, new connections and TLS
-//! allocate.
+//! [`Client::close`] block; after [`Client::connect`], only notices, new connections, TLS and
+//! the first [`Client::next_update`] allocate.
 //! Limits: [`READS_MAX`] reads of [`IN_BYTES`] in one poll.
 //! Not here: the session's rules (initiator.rs), where and when to connect (route.rs), probing
 //! other nodes while one is silent (client/elsewhere.rs).
@@ -86,7 +86,8 @@ pub struct Client {
 }
 
 impl Client {
-    /// Allocates all memory and begins to connect. Call [`Client::poll`] to make progress.
+    /// Allocates the session's memory and begins to connect. Call [`Client::next_update`] to make
+    /// progress.
     ///
     /// # Errors
     /// If there is no address, a limit is 0, the file `KEY.venue` beside the key is invalid, or the
@@ -164,6 +165,21 @@ impl Client {
     /// If the client is already connected: call this before the first [`Client::poll`].
     pub fn require_ack(&mut self, rule: AckRule) {
         self.session.require_ack(rule);
+    }
+
+    /// Where the cluster's rule is `memory`, the session gets its reports before their orders are
+    /// on any disk. Their envelopes say `AckRule::Local`: like those, they can be rolled back.
+    ///
+    /// # Panics
+    /// If the client is already connected: call this before the first [`Client::poll`].
+    pub fn accept_memory(&mut self) {
+        self.session.accept_memory();
+    }
+
+    /// As [`Initiator::speak_schema`].
+    #[doc(hidden)]
+    pub fn speak_schema(&mut self, version: u16) {
+        self.session.speak_schema(version);
     }
 
     /// Accepts only nodes of the history that has this term, and leaves a node of any other. This
@@ -280,7 +296,8 @@ impl Client {
     }
 
     /// Connects, reads, delivers events to `sink`, and sends messages and heartbeats. Returns the
-    /// number of events.
+    /// number of events. Notices, such as busts, do not reach `sink`: they wait for
+    /// [`Client::take_notice`]. [`Client::next_update`] gives both, in their order.
     ///
     /// # Errors
     /// [`ClientError`]: the client has no session any more, and never will.

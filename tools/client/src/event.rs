@@ -16,10 +16,10 @@ use std::net::SocketAddr;
 pub enum Event<'a> {
     /// The session is established. `submit` works from the first time on, whether connected or not.
     Established(Established),
-    /// The session's next report: every number once, in ascending order, without a gap (but for
-    /// [`Event::HistoryLost`]). A NotApplied in it names client numbers that never reached the
-    /// engine and never will be accepted, such as those of
-    /// [withdrawn orders](crate::Client::send_cancelled_orders).
+    /// The session's next report, unless that is a [`Notice`](crate::Notice). Together they have
+    /// every number once, in ascending order, without a gap (but for [`Event::HistoryLost`]). A
+    /// NotApplied names client numbers that never reached the engine and never will be accepted,
+    /// such as those of [withdrawn orders](crate::Client::send_cancelled_orders).
     Report(Sequenced<'a>),
     /// The engine no longer has these reports: the application should query the state of its
     /// orders.

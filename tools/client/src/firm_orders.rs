@@ -68,8 +68,7 @@ pub enum ListError {
     Submit(#[from] SubmitError),
     #[error(transparent)]
     Client(#[from] ClientError),
-    /// The reason UnsupportedMessageType means that the cluster is not upgraded, or that
-    /// [`Client::read_notices`](crate::Client::read_notices) was not called.
+    /// The reason UnsupportedMessageType means that the cluster is not upgraded.
     #[error("the node has refused the list: {:?}", .0.reason)]
     Refused(BusinessReject),
     #[error("a page of the list did not come in time, or was lost: ask again")]

@@ -28,6 +28,7 @@ mod firm_orders;
 mod flow;
 mod handshake;
 mod ledger;
+mod notices;
 mod past_fills;
 mod quotes;
 mod shared;
@@ -52,6 +53,8 @@ use gavel_wire::client::{
 };
 use gavel_wire::frame::{SHORT_CLIENT_FRAME_BYTES, split_server};
 use gavel_wire::server::{self, ServerMessage};
+use handshake::Terms;
+pub use notices::UNTAKEN_NOTICES_MAX;
 
 /// Size of the send buffer. Messages that do not fit wait in the pending queue.
 pub const OUT_BYTES: usize = 64 << 10;
@@ -120,12 +123,13 @@ pub struct Initiator {
     standing: Standing,
     finish: Finish,
     challenge: Challenge,
-    ack_rule: Option<gavel_types::AckRule>,
-    accepts_memory: bool,
+    terms: Terms,
     /// Other processes may use the session between two connections of this one.
     is_shared: bool,
-    /// The notices that the application has not taken; `None` unless it reads notices.
-    notices: Option<std::collections::VecDeque<crate::Notice>>,
+    /// The notices that the application has not taken.
+    notices: std::collections::VecDeque<crate::Notice>,
+    /// The application has asked for a notice at least once, so none is dropped.
+    takes_notices: bool,
     /// The sink also gets each notice's stand-in, which shows its place among the reports.
     marks_notices: bool,
     settlements: Option<crate::Settlements>,
@@ -173,10 +177,10 @@ impl Initiator {
             state: State::Offline,
             finish: Finish::No,
             challenge: Challenge::default(),
-            ack_rule: None,
-            accepts_memory: false,
+            terms: Terms::DEFAULT,
             is_shared: false,
-            notices: None,
+            notices: std::collections::VecDeque::new(),
+            takes_notices: false,
             marks_notices: false,
             settlements: None,
             past_fills: past_fills::PastFills::default(),
@@ -347,15 +351,9 @@ impl Initiator {
         sink: &mut impl FnMut(Event<'_>),
     ) -> Result<(), Close> {
         match (self.state, message) {
-            (_, ServerMessage::Terminate { code, .. }) => Err(match self.over() {
-                Some(reason) => reason,
-                // A node of release 0.4 does not know the request for fills, which is no reason to
-                // give the session up.
-                None if *code == TerminationCode::Unrecognized && self.past_fills.give_up() => {
-                    Close::Terminated(TerminationCode::UnspecifiedError)
-                }
-                None => Close::Terminated(*code),
-            }),
+            (_, ServerMessage::Terminate { code, .. }) => {
+                Err(self.over().unwrap_or(Close::Terminated(*code)))
+            }
             (_, ServerMessage::Redirect { primary, .. }) => Err(self.on_redirect(primary)),
             (_, ServerMessage::NewLeader { primary, .. }) => Err(self.on_new_leader(primary)),
             (State::Unchallenged { .. }, ServerMessage::Challenge { nonce }) => {

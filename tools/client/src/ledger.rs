@@ -41,7 +41,6 @@ impl Balances {
 /// ```no_run
 /// # use gavel_client::{Client, ClientError, Event};
 /// # fn run(mut client: Client) -> Result<usize, ClientError> {
-/// client.read_notices();
 /// let settlements = client.settlements();
 /// client.poll(&mut |event| {
 ///     if let Event::Report(report) = event

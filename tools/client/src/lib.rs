@@ -3,42 +3,50 @@
 //!
 //! ```text
 //! application --submit--> pending (bytes, numbered) --> out --> socket --> engine
-//! application <--Event--- inflow (ordered, once)    <-- in  <-- socket <-- engine
+//! application <--Update-- inflow (ordered, once)    <-- in  <-- socket <-- engine
 //! ```
 //!
 //! Inputs -> outputs: [`Application`] messages and bytes in, bytes
-//! and [`Event`]s out.
+//! and [`Update`]s out.
 //! Invariants: a message that `submit` numbered is applied by the engine exactly once, or the
 //! client is told that it never will be; every report is delivered once, in order, without a gap,
 //! or the client is told which are lost; an answered message is never resent, even if the engine
 //! has lost it: the client is told exactly which messages were lost.
-//! Limits: all in [`ClientConfig`]; after [`Client::connect`], only TLS and notices allocate.
+//! Limits: all in [`ClientConfig`]; a connected client allocates nothing for an order, but in TLS.
 //! Not here: threads (the application polls), what orders mean. Market data is in [`feed`].
 //! Source: FIXP 1.1 (idempotent client flow, recoverable server flow); SAFETY 8, 17-20.
 //!
 //! # Example
 //!
 //! ```no_run
-//! use gavel_client::{Client, ClientConfig, Event, Limit};
-//! use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
+//! use gavel_client::{Client, ClientConfig, Event, NoticeBody, Order, Update};
+//! use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId};
 //! use std::time::Duration;
 //!
-//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let addr = "127.0.0.1:9010".parse()?;
-//! let mut client = Client::connect(ClientConfig::new(addr, SessionUuid([1; 16])))?;
-//! let mut show = |event: Event<'_>| println!("{event:?}");
-//! client.poll_until(Duration::from_secs(5), &mut show, |client| client.is_established())?;
-//! client.submit(&Limit {
-//!     cl_ord_id: ClOrdId(1),
-//!     symbol: SymbolId(1),
-//!     side: Side::Buy,
-//!     price: Price(100_000_000_000), // 100.00
-//!     qty: Qty(10),
-//!     time_in_force: TimeInForce::Gtc,
-//! }.into())?;
-//! client.poll_until(Duration::from_secs(5), &mut show, |client| client.in_flight() == 0)?;
-//! # Ok(())
-//! # }
+//! fn main() -> Result<(), Box<dyn std::error::Error>> {
+//!     let config = ClientConfig::new("127.0.0.1:9010".parse()?, SessionUuid([1; 16]));
+//!     let mut client = Client::connect(config)?;
+//!     let price = Price(100_000_000_000); // 100.00
+//!     let mut order = Some(Order::limit(ClOrdId(1), SymbolId(1), Side::Buy, Qty(10), price));
+//!     loop {
+//!         match client.next_update()? {
+//!             // This comes again after each failover, and the client resends by itself.
+//!             Some(Update::Event(Event::Established(_))) => {
+//!                 if let Some(order) = order.take() {
+//!                     client.submit(&order.into())?;
+//!                 }
+//!             }
+//!             Some(Update::Report(report)) => println!("{:?}", report.sequenced.body),
+//!             Some(Update::Notice(notice)) => {
+//!                 if let NoticeBody::Bust(bust) = notice.body {
+//!                     println!("trade {} is busted", bust.trd_match_id);
+//!                 }
+//!             }
+//!             Some(other) => println!("{other:?}"),
+//!             None => client.wait(Duration::from_secs(1))?,
+//!         }
+//!     }
+//! }
 //! ```
 #![forbid(unsafe_code)]
 

@@ -1,11 +1,11 @@
-//! *Notices*: reports of instruments, busts and memos, which a client gets only if it opts in.
+//! *Notices*: reports of instruments, busts, lists, money, mass quotes and memos.
 
 use gavel_types::{InstrumentQuery, Product, ReportNo, Settlement, Stamp, SymbolId};
 use gavel_wire::client::Application;
 use gavel_wire::server::NoticeBody;
 
 /// An instrument, an open order, a balance, the end of a list, a bust, a transfer or a memo; see
-/// [`Client::read_notices`](crate::Client::read_notices).
+/// [`Update::Notice`](crate::Update::Notice).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Notice {
@@ -63,8 +63,7 @@ impl Instruments {
     }
 
     /// Also asks for each instrument's bands, prices and cause of an auction. They come in a notice
-    /// just before its definition. This needs
-    /// [`Client::use_schema_6`](crate::Client::use_schema_6).
+    /// just before its definition.
     #[must_use]
     pub const fn with_status(self) -> Self {
         Self { wants_status: true, ..self }

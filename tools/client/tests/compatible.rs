@@ -60,6 +60,19 @@ fn a_program_that_names_everything_compiles() {
 }
 
 #[test]
+#[expect(deprecated, reason = "the released manual shows these calls")]
+fn a_program_that_sets_the_released_switches_compiles() {
+    let config = ClientConfig { addrs: vec!["127.0.0.1:1".parse().unwrap()], ..config() };
+    let mut client = Client::connect(config).unwrap();
+    client.read_notices();
+    client.use_schema_6();
+    client.accept_memory();
+    let _: gavel_client::ReceiveTimes = client.receive_times();
+    let _: gavel_client::Settlements = client.settlements();
+    assert_eq!(client.take_notice(), None);
+}
+
+#[test]
 fn renamed_types_keep_their_released_names() {
     use gavel_types::{AckRule, AckRuleCode, KeyRole, Role};
     assert_eq!((AckRuleCode::Local, Role::Admin), (AckRule::Local, KeyRole::Admin));

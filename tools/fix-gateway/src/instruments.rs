@@ -126,7 +126,6 @@ fn subscribe(
     let mut client = Client::connect_following(gateway.client_config(session), Follow::Any)
         .map_err(|it| it.to_string())?;
     client.require_ack(AckRule::Quorum);
-    client.use_schema_6();
     client.share_session();
     let mut lost_at = gateway.now().mono;
     let mut seen = crate::gateway::SeenChanges::default();

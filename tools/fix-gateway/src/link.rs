@@ -153,8 +153,6 @@ fn connect(config: &ClientConfig, last: LastReport) -> io::Result<Client> {
     let mut client =
         Client::connect_following(ClientConfig { resume, ..config.clone() }, Follow::Any)?;
     client.require_ack(AckRule::Quorum);
-    // Only the schema version with receive times marks an auction's fills and a lack of funds.
-    client.receive_times();
     client.share_session();
     Ok(client)
 }

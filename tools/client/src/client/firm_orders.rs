@@ -1,5 +1,4 @@
-//! The calls by which a program lists and cancels the orders of all of its firm's sessions. They
-//! need [`Client::read_notices`].
+//! The calls by which a program lists and cancels the orders of all of its firm's sessions.
 
 use super::Client;
 use crate::{Event, FirmOrders, ListError, NoticeBody, Sequenced, SequencedBody, SubmitError};

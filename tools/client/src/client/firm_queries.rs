@@ -6,15 +6,6 @@ use gavel_types::{LimitsQuery, PastFill, SeqNo};
 use std::time::Duration;
 
 impl Client {
-    /// Makes the client use schema version 6, which an instrument's status, the firm's limits and
-    /// its fills need. It includes [`Client::read_notices`].
-    ///
-    /// # Panics
-    /// If the client is already connected: call this before the first [`Client::poll`].
-    pub fn use_schema_6(&mut self) {
-        self.session.receive_times();
-    }
-
     /// Queues a request for the risk limits and fee rates of an account in an instrument. Its
     /// answer is a notice, or a BusinessMessageReject.
     ///

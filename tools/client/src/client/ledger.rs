@@ -1,4 +1,4 @@
-//! The calls by which a program sees and moves money. They need [`Client::read_notices`].
+//! The calls by which a program sees and moves money.
 
 use super::Client;
 use crate::{
@@ -18,8 +18,7 @@ struct Answers {
 }
 
 impl Client {
-    /// A handle by which a sink of events learns each fill's fee. It needs
-    /// [`Client::read_notices`], as do balances and transfers.
+    /// A handle by which a sink of events learns each fill's fee.
     pub fn settlements(&mut self) -> Settlements {
         self.session.settlements()
     }

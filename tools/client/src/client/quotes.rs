@@ -1,4 +1,4 @@
-//! The calls of a market maker. All need [`Client::use_schema_6`].
+//! The calls of a market maker.
 
 use super::Client;
 use crate::{MassCancel, SubmitError};

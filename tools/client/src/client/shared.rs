@@ -10,8 +10,7 @@ use mio::{Interest, Token};
 use std::os::fd::{AsRawFd, BorrowedFd};
 
 impl Client {
-    /// Queues a memo for sending. Once it is logged, [`Client::take_notice`] returns it. Call
-    /// [`Client::read_notices`] first: otherwise the node refuses the memo.
+    /// Queues a memo for sending. Once it is logged, it comes back as a notice.
     ///
     /// # Errors
     /// [`SubmitError`]: the memo was not queued.

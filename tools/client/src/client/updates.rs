@@ -5,7 +5,8 @@
 //! updates that were taken. Only a rollback, a depth snapshot and the day's fills allocate.
 //! Limits: [`QUEUED_MAX`].
 
-use super::{Client, IN_BYTES};
+use super::{Client, IN_BYTES, READS_MAX};
+use crate::initiator::UNTAKEN_NOTICES_MAX;
 use crate::{
     Acknowledged, ClientError, Event, LastReport, Notice, ReceiveTimes, Sequenced, SequencedBody,
     Settlements,
@@ -20,6 +21,9 @@ const REPORT_BYTES_MIN: usize = 80;
 /// The updates for which a queue has room, besides those of reports that arrive during a
 /// retransmission: as many as one read can bring, and some events.
 const QUEUED_MAX: usize = IN_BYTES / REPORT_BYTES_MIN + 64;
+
+// The notices of one poll fit the queue of a program that has not taken one yet.
+const _: () = assert!(READS_MAX * QUEUED_MAX <= UNTAKEN_NOTICES_MAX);
 
 /// What [`Client::next_update`] gives. Borrowed data is valid until the client's next call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -152,11 +156,9 @@ impl Updates {
 }
 
 impl Client {
-    /// Prepares the client for [`Client::next_update`], whose first call does this otherwise. It
-    /// allocates the queue, and includes [`Client::use_schema_6`].
-    ///
-    /// # Panics
-    /// If the client is already connected under an older schema.
+    /// Allocates the queue of updates now, and not in the first [`Client::next_update`]. The C
+    /// library promises that opening a client allocates its memory.
+    #[doc(hidden)]
     pub fn prepare_updates(&mut self) {
         if self.updates.is_some() {
             return;
@@ -175,8 +177,8 @@ impl Client {
     }
 
     /// Takes the next update, and polls if none is queued. It never blocks; `None` means that the
-    /// program may [wait](Client::wait). Unlike with [`Client::poll`], busts and changes of phase
-    /// keep their place among fills, and the program can send an order between two updates.
+    /// program may [wait](Client::wait). Busts and changes of phase keep their place among fills,
+    /// and the program can send an order between two updates. The first call allocates the queue.
     ///
     /// ```no_run
     /// # use gavel_client::{Client, Order, SequencedBody, Update};
@@ -197,9 +199,6 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::poll`], once every update is taken.
-    ///
-    /// # Panics
-    /// As [`Client::prepare_updates`].
     #[inline]
     pub fn next_update(&mut self) -> Result<Option<Update<'_>>, ClientError> {
         if !self.has_update() {
@@ -223,6 +222,10 @@ impl Client {
 
     fn refill(&mut self) -> Result<(), ClientError> {
         self.prepare_updates();
+        // Notices that a poll has left before the first update are older than all that comes now.
+        if self.has_update() {
+            return Ok(());
+        }
         let mut updates = self.updates.take().expect("they are prepared");
         updates.queue.clear();
         updates.taken = 0;
@@ -230,7 +233,7 @@ impl Client {
         self.session.mark_notices(true);
         self.reads_max = 1;
         let polled = self.poll_into(&mut |event| updates.push(event));
-        self.reads_max = super::READS_MAX;
+        self.reads_max = READS_MAX;
         self.session.mark_notices(false);
         self.updates = Some(updates);
         polled.map(drop).inspect_err(|error| self.halt_if_given_up(*error))

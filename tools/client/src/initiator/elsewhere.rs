@@ -9,7 +9,6 @@
 //! Not here: the second connection, and when it is made (client/elsewhere.rs).
 
 use super::finish::Finish;
-use super::handshake::encode_opening;
 use super::{Initiator, Now, Standing, State};
 use crate::key::Challenge;
 use gavel_types::{Nanos, SeqNo, SessionUuid, Term};
@@ -60,7 +59,7 @@ impl Initiator {
         out: &mut [u8],
     ) -> (Inquiry, usize) {
         let asked = self.opening_seq();
-        let bytes = encode_opening(self.terms(), &self.establishment(now, asked, challenge), out);
+        let bytes = self.terms.encode_opening(&self.establishment(now, asked, challenge), out);
         (
             Inquiry { asked, last: self.inflow.last(), said_at: now.utc, challenge: *challenge },
             bytes,

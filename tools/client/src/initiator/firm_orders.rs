@@ -37,7 +37,7 @@ impl Initiator {
         from: ReportNo,
         mut list: impl FnMut(NoticeBody),
     ) -> Option<u64> {
-        let notices = self.notices.as_mut()?;
+        let notices = &mut self.notices;
         let newest_first = notices.iter().enumerate().rev();
         let (last, count, cursor) =
             newest_first.take_while(|(_, it)| it.number >= from).find_map(|(at, it)| {

@@ -9,12 +9,16 @@ use crate::acknowledged::Acknowledged;
 use crate::answer::{answer_in, answer_of, is_of_quote};
 use crate::event::Event;
 use crate::inflow::{Refusal, Turn};
-use crate::notice::Notice;
 use gavel_types::{IntakeState, Nanos, SeqNo, SessionUuid};
 use gavel_wire::frame::split_server;
 use gavel_wire::server::{self, NoticeBody, Sequenced, SequencedBody, ServerMessage};
 
 impl Initiator {
+    /// As [`Client::receive_times`](crate::Client::receive_times).
+    pub fn receive_times(&mut self) -> crate::ReceiveTimes {
+        self.receive_times.get_or_insert_default().clone()
+    }
+
     pub(super) fn on_flow(
         &mut self,
         now: Now,
@@ -127,17 +131,9 @@ impl Initiator {
             self.history.push_retransmitted(answer, self.inflow.last());
         }
         self.counters.delivered += 1;
-        match notice.zip(self.notices.as_mut()) {
-            Some((body, notices)) => {
-                let frame = split_server(frame).ok().flatten();
-                let product = frame.and_then(|it| server::decode_product(&it)).unwrap_or_default();
-                notices.push_back(Notice {
-                    number: report.number,
-                    stamp: report.stamp,
-                    body,
-                    product,
-                    settlement: frame.and_then(|it| server::decode_settlement(&it)),
-                });
+        match notice {
+            Some(body) => {
+                self.queue_notice(report, body, frame);
                 if self.marks_notices {
                     sink(Event::Report(*report));
                 }

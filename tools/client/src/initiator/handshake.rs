@@ -16,28 +16,38 @@ use gavel_wire::client::{
 };
 use gavel_wire::credentials::Signed;
 use gavel_wire::frame::{
-    FIRM_ORDERS_VERSION, MEMORY_VERSION, RECEIVE_TIME_VERSION, WRITTEN_VERSION, set_version,
+    MEMORY_VERSION, RECEIVE_TIME_VERSION, SCHEMA_VERSION, WRITTEN_VERSION, set_version,
 };
 use gavel_wire::server::{EstablishmentAck, EstablishmentReject};
 
 /// Most Sequence messages on the way to the engine's number. They fit the send buffer.
 const JUMPS_MAX: usize = 2_048;
 
-/// Encodes Establish, preceded by an AckRuleRequest if a rule is required. A client of version 6
-/// that requires none accepts the rule `memory`, and has to say so.
-pub(super) fn encode_opening(
-    (rule, version): (Option<AckRule>, u16),
-    message: &Establish,
-    out: &mut [u8],
-) -> usize {
-    let before = match rule {
-        Some(rule) => encode_ack_rule_request(rule, out),
-        None if version > MEMORY_VERSION => encode_memory_request(out),
-        None => 0,
-    };
-    let bytes = encode_establish(message, &mut out[before..]);
-    set_version(&mut out[before..], version);
-    before + bytes
+/// What a client asks of the node on every connection.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Terms {
+    schema_version: u16,
+    ack_rule: Option<AckRule>,
+    accepts_memory: bool,
+}
+
+impl Terms {
+    /// Today's schema, under which a client that asks for no rule does not accept `memory`.
+    pub(super) const DEFAULT: Self =
+        Self { schema_version: SCHEMA_VERSION, ack_rule: None, accepts_memory: false };
+
+    /// Encodes Establish, preceded by an AckRuleRequest if the application has chosen a rule.
+    pub(super) fn encode_opening(self, message: &Establish, out: &mut [u8]) -> usize {
+        let asks_for_memory = self.accepts_memory && self.schema_version > MEMORY_VERSION;
+        let before = match self.ack_rule {
+            Some(rule) => encode_ack_rule_request(rule, out),
+            None if asks_for_memory => encode_memory_request(out),
+            None => 0,
+        };
+        let bytes = encode_establish(message, &mut out[before..]);
+        set_version(&mut out[before..], self.schema_version);
+        before + bytes
+    }
 }
 
 impl Initiator {
@@ -47,65 +57,28 @@ impl Initiator {
     /// If there is a connection: its Establish may already have been sent without the request.
     pub fn require_ack(&mut self, rule: AckRule) {
         assert!(self.state == State::Offline, "a rule is required before the first poll");
-        self.ack_rule = Some(rule);
-    }
-
-    /// As [`Client::read_notices`](crate::Client::read_notices).
-    ///
-    /// # Panics
-    /// If there is a connection: its Establish may already have named the older version.
-    pub fn read_notices(&mut self) {
-        assert!(self.state == State::Offline, "notices are asked for before the first poll");
-        self.notices.get_or_insert_default();
+        self.terms.ack_rule = Some(rule);
     }
 
     /// As [`Client::accept_memory`](crate::Client::accept_memory).
-    pub fn accept_memory(&mut self) {
-        self.read_notices();
-        self.accepts_memory = true;
-    }
-
-    /// As [`Client::receive_times`](crate::Client::receive_times).
     ///
     /// # Panics
-    /// If the first call comes while there is a connection.
-    pub fn receive_times(&mut self) -> crate::ReceiveTimes {
-        if self.receive_times.is_none() {
-            assert!(self.state == State::Offline, "receive times are asked for before a poll");
-            self.read_notices();
-        }
-        self.receive_times.get_or_insert_default().clone()
+    /// If there is a connection: its Establish may already have been sent without the request.
+    pub fn accept_memory(&mut self) {
+        assert!(self.state == State::Offline, "`memory` is accepted before the first poll");
+        self.terms.accepts_memory = true;
     }
 
-    /// The oldest notice that has arrived and was not taken.
-    pub fn take_notice(&mut self) -> Option<crate::Notice> {
-        self.notices.as_mut()?.pop_front()
-    }
-
-    /// The oldest notice that has arrived and was not taken.
-    pub(crate) fn next_notice(&self) -> Option<&crate::Notice> {
-        self.notices.as_ref()?.front()
-    }
-
-    /// Makes room for so many notices, so that their queue need not grow.
-    pub(crate) fn reserve_notices(&mut self, count: usize) {
-        self.notices.get_or_insert_default().reserve(count);
-    }
-
-    /// Says whether the sink also gets the stand-in of each notice that is queued.
-    pub(crate) fn mark_notices(&mut self, is_on: bool) {
-        self.marks_notices = is_on;
-    }
-
-    /// The acknowledgement rule and the schema version that this client's Establish asks for.
-    pub(super) fn terms(&self) -> (Option<AckRule>, u16) {
-        if self.receive_times.is_some() {
-            // A node of release 0.4 takes this version as consent to the rule `memory`.
-            let weakest = (!self.accepts_memory).then_some(AckRule::Local);
-            return (self.ack_rule.or(weakest), RECEIVE_TIME_VERSION);
-        }
-        let newest = if self.accepts_memory { MEMORY_VERSION } else { FIRM_ORDERS_VERSION };
-        (self.ack_rule, if self.notices.is_some() { newest } else { WRITTEN_VERSION })
+    /// Speaks an older version of the schema, to test that nodes still serve it. Version 5 accepts
+    /// the rule `memory` unless another is required.
+    ///
+    /// # Panics
+    /// If there is a connection, or the SDK cannot speak this version.
+    #[doc(hidden)]
+    pub fn speak_schema(&mut self, version: u16) {
+        assert!(self.state == State::Offline, "a schema is named before the first poll");
+        assert!((WRITTEN_VERSION..=SCHEMA_VERSION).contains(&version), "nodes serve the schema");
+        self.terms.schema_version = version;
     }
 
     pub(super) fn negotiate(&mut self, now: Now) {
@@ -134,8 +107,8 @@ impl Initiator {
         let message = self.establishment(now, asked, &self.challenge);
         self.opened_at = now.utc;
         self.state = State::Establishing { since: now.mono, asked };
-        let terms = self.terms();
-        self.say(now, |out| encode_opening(terms, &message, out));
+        let terms = self.terms;
+        self.say(now, |out| terms.encode_opening(&message, out));
     }
 
     /// Builds an Establish from the session's current state.
@@ -342,7 +315,8 @@ impl Initiator {
             self.say(now, |out| encode_sequence(SeqNo(step), out));
         }
         // From version 6 on, Establish skips no number by itself.
-        let must_skip = self.receive_times.is_some() && ack.expected_seq < asked;
+        let must_skip =
+            self.terms.schema_version >= RECEIVE_TIME_VERSION && ack.expected_seq < asked;
         if expected != asked || must_skip {
             self.say(now, |out| encode_sequence(expected, out));
         }

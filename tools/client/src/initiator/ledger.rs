@@ -33,7 +33,7 @@ impl Initiator {
 
     /// Moves the TransferReports from the report `from` on out of the notices.
     pub(crate) fn take_transfers(&mut self, from: ReportNo, into: &mut Vec<TransferReport>) {
-        let Some(notices) = &mut self.notices else { return };
+        let notices = &mut self.notices;
         let new = notices.iter().rev().take_while(|it| it.number >= from).count();
         let mut kept = notices.len() - new;
         for at in notices.len() - new..notices.len() {

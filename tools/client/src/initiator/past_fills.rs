@@ -53,17 +53,6 @@ impl PastFills {
         self.term = term;
     }
 
-    /// Ends the list with a gap if a page is awaited, and says whether one was.
-    pub(super) fn give_up(&mut self) -> bool {
-        let was_asked = self.state == State::Asked;
-        if was_asked {
-            self.page.clear();
-            self.has_gap = true;
-            self.state = State::Ended;
-        }
-        was_asked
-    }
-
     pub(super) fn on_fill(&mut self, fill: &PastFill) -> Result<(), Close> {
         self.check(fill.request_id)?;
         self.page.push_back(*fill);

@@ -9,8 +9,8 @@ use gavel_types::{
     SymbolId, Term, TerminationCode,
 };
 use gavel_wire::acceptor::{Acceptor, Close, Limits, Verdict};
-use gavel_wire::client::{RetransmitRequest, decode};
-use gavel_wire::frame::split;
+use gavel_wire::client::{ClientMessage, RetransmitRequest, decode};
+use gavel_wire::frame::{FIRM_QUERIES_VERSION, split};
 use gavel_wire::server::{self, Envelope, MAX_SERVER_FRAME_BYTES};
 
 const LIMITS: Limits = Limits {
@@ -24,6 +24,8 @@ const LIMITS: Limits = Limits {
 struct Conn {
     id: ConnId,
     acceptor: Acceptor,
+    /// The schema version of the Establish.
+    version: u16,
     input: Vec<u8>,
     output: Vec<u8>,
     slot: Option<SessionSlot>,
@@ -110,7 +112,7 @@ impl Engine {
         let acceptor = Acceptor::new(id, LIMITS, Nanos(0));
         let input = Vec::new();
         let output = Vec::new();
-        self.conn = Some(Conn { id, acceptor, input, output, slot: None });
+        self.conn = Some(Conn { id, acceptor, version: 0, input, output, slot: None });
     }
 
     /// Breaks the connection; bytes that the client has not read are lost.
@@ -131,6 +133,10 @@ impl Engine {
             let Some(frame) = split(&conn.input).expect("the client sends frames") else { return };
             let message = decode(&frame).expect("the client sends what makes sense");
             let whole_bytes = frame.whole_bytes;
+            if matches!(message, ClientMessage::Establish(_)) {
+                conn.version = frame.version;
+                conn.acceptor.set_version(frame.version);
+            }
             let verdict = conn.acceptor.on_message(Nanos(1), &message);
             conn.input.drain(..whole_bytes);
             match verdict {
@@ -219,6 +225,9 @@ impl Engine {
                 let next = body.client_next_seq;
                 let ended_at = (body.finished == 1).then_some(body.expected_seq);
                 conn.acceptor.on_established(report.session, keepalive_ms, next, ended_at);
+                if conn.version >= FIRM_QUERIES_VERSION {
+                    conn.acceptor.on_expected(body.expected_seq);
+                }
                 conn.slot = Some(report.session);
                 encode(|out| server::establishment_ack(body, &[], out))
             }

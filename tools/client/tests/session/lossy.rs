@@ -4,7 +4,7 @@ use crate::client_side::{ClientSide, SeenEvent, cancel, config, order, query, sh
 use crate::engine::Engine;
 use gavel_client::{Checkpoint, ClientConfig, DisconnectReason};
 use gavel_types::{Body, LogRecord};
-use gavel_wire::frame::split_server;
+use gavel_wire::frame::{SCHEMA_VERSION, split_server};
 use gavel_wire::server::{ServerMessage, decode};
 use proptest::prelude::*;
 
@@ -41,21 +41,23 @@ struct World {
     client: ClientSide,
     engine: Engine,
     config: ClientConfig,
+    schema_version: u16,
     submitted: Vec<u64>,
     next_id: u64,
     told: Vec<SeenEvent>,
 }
 
 impl World {
-    fn new(config: ClientConfig) -> Self {
+    fn new(config: ClientConfig, schema_version: u16) -> Self {
         let mut client = ClientSide::new(&config);
+        client.initiator.speak_schema(schema_version);
         client.initiator.send_cancelled_orders();
         let mut engine = Engine::new();
         engine.connect();
         client.connect();
         let submitted = Vec::new();
         let told = Vec::new();
-        Self { client, engine, config, submitted, next_id: 1, told }
+        Self { client, engine, config, schema_version, submitted, next_id: 1, told }
     }
 
     fn reconnect(&mut self, reason: DisconnectReason) {
@@ -112,6 +114,7 @@ impl World {
                 self.config.resume = resume;
                 let now = self.client.now;
                 self.client = ClientSide::new(&self.config);
+                self.client.initiator.speak_schema(self.schema_version);
                 self.client.now = now;
                 self.engine.connect();
                 self.client.connect();
@@ -177,8 +180,8 @@ fn check(world: &World, client_died: bool) {
     assert!(applied.iter().all(|id| rest.any(|submitted| submitted == id)), "{applied:?}");
 }
 
-fn run(steps: &[Step], config: ClientConfig) {
-    let mut world = World::new(config);
+fn run(steps: &[Step], config: ClientConfig, schema_version: u16) {
+    let mut world = World::new(config, schema_version);
     for step in steps {
         world.step(*step);
     }
@@ -196,8 +199,10 @@ proptest! {
         in_flight_max in 1..9usize,
         retransmit_max in 1..6u64,
         early_bytes in prop_oneof![Just(0usize), Just(300), Just(1 << 16)],
+        schema_version in prop_oneof![2..SCHEMA_VERSION, Just(SCHEMA_VERSION)],
     ) {
-        run(&steps, ClientConfig { in_flight_max, retransmit_max, early_bytes, ..config() });
+        let config = ClientConfig { in_flight_max, retransmit_max, early_bytes, ..config() };
+        run(&steps, config, schema_version);
     }
 }
 
@@ -205,7 +210,7 @@ proptest! {
 fn a_cut_at_every_byte_of_a_conversation_loses_nothing() {
     for up in (0..700).step_by(7) {
         for down in [0, 1, 60, 137, 200, 333, 600, 10_000] {
-            let mut world = World::new(config());
+            let mut world = World::new(config(), SCHEMA_VERSION);
             for _ in 0..3 {
                 world.up(usize::MAX);
                 world.down(usize::MAX);

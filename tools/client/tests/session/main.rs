@@ -11,11 +11,13 @@ mod feed;
 #[path = "../../../../engine/book/examples/differential/flow.rs"]
 mod flow;
 mod lossy;
+mod notices;
 #[path = "../../../../engine/book/examples/differential/random_orders.rs"]
 mod random_orders;
 mod receive_times;
 mod rollbacks;
 mod rules;
+mod schema;
 mod scripted;
 mod shared;
 mod stale_orders;

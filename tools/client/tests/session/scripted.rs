@@ -688,7 +688,6 @@ fn an_answer_to_another_request_is_a_protocol_error_that_says_so() {
 #[test]
 fn notices_wait_for_the_program_and_the_end_of_a_list_answers_its_request() {
     let mut client = ClientSide::new(&config());
-    client.initiator.read_notices();
     client.connect();
     for answer in [negotiated(), ack(1, 1)] {
         client.sent();

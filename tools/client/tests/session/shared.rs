@@ -13,7 +13,6 @@ const MEMO: Memo = Memo { bytes: [9; 88] };
 /// A client that has taken over a session in which another sent 4 messages and got 10 reports.
 fn taken_over() -> ClientSide {
     let mut client = ClientSide::new(&config());
-    client.initiator.read_notices();
     client.initiator.share_session();
     client.connect();
     for answer in [negotiated(), ack(11, 5)] {

@@ -1,18 +1,16 @@
 //! What the client sends of the messages that have waited through an outage.
 
-use crate::client_side::{ClientSide, SeenEvent, UUID, cancel, config, order};
+use crate::client_side::{ClientSide, SeenEvent, cancel, config, order};
 use crate::engine::Engine;
 use crate::scripted::{
-    SLOT, ack, bytes, established, new, reestablish, refused_at, sequenced, stamp, state_of,
+    SLOT, ack, established, new, reestablish, refused_at, sequenced, stamp, state_of,
 };
 use gavel_client::{Application, DisconnectReason, FirmOrders, MassCancel, SubmitError};
 use gavel_types::{
     Account, CancelOrder, ClOrdId, EstablishmentRejectCode, ExecCanceled, ExecId, ExecReplaced,
     KillSwitch, NewOrder, OrderId, OrderState, Price, Qty, ReduceOrder, ReplaceOrder, Report, Side,
-    TerminationCode,
 };
 use gavel_wire::client::ClientMessage;
-use gavel_wire::server;
 use std::time::Duration;
 
 /// Passes bytes both ways until all is answered, and returns the reports in words.
@@ -194,16 +192,6 @@ fn a_full_queue_still_takes_a_mass_cancel() {
     };
     let reports = after_outage(fills_and_pulls, &[]);
     assert!(reports.iter().all(|it| !it.starts_with("new")), "{reports:?}");
-}
-
-#[test]
-fn a_node_that_does_not_know_the_request_for_fills_ends_the_list_and_not_the_session() {
-    let mut client = established();
-    client.initiator.ask_fills(1).unwrap();
-    assert_eq!(client.sent().len(), 1);
-    let end = bytes(|out| server::terminate(UUID, TerminationCode::Unrecognized, out));
-    assert!(!client.receive(&end).unwrap_err().is_fatal());
-    assert!(client.initiator.take_fills_end().unwrap().has_gap);
 }
 
 #[test]

@@ -60,8 +60,6 @@ impl Access {
         client.send_cancelled_orders();
         if self.accepts_memory {
             client.accept_memory();
-        } else if !self.accounts.is_empty() {
-            client.read_notices();
         }
         Ok(client)
     }

@@ -114,14 +114,8 @@ impl Fleet {
         for _ in 0..sessions {
             let uuid = session::new_uuid();
             let mut client = access.connect(uuid, |config| config.in_flight_max = in_flight_max)?;
-            // The node converts every report for an older schema.
-            client.use_schema_6();
-            let quotes = mix == Mix::MassQuoting;
-            if quotes {
-                client.prepare_updates();
-            }
             desks.push(Desk {
-                quotes,
+                quotes: mix == Mix::MassQuoting,
                 uuid,
                 settlements: (!access.accounts.is_empty()).then(|| client.settlements()),
                 client,

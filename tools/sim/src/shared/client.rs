@@ -469,6 +469,7 @@ impl SimClient {
             // The bug: the session restarts, and unanswered requests get new sequence numbers.
             let resume = Some(session.checkpoint());
             *session = Initiator::new(&ClientConfig { resume, ..self.config.clone() });
+            session.speak_schema(gavel_wire::frame::WRITTEN_VERSION);
         }
     }
 

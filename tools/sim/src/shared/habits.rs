@@ -5,7 +5,10 @@
 
 use gavel_client::initiator::Initiator;
 use gavel_client::{Application, ClientConfig, FirmOrders, SubmitError};
-use gavel_types::{Nanos, Random, SecurityMark, SeqNo};
+use gavel_types::{AckRule, Nanos, Random, SecurityMark, SeqNo};
+use gavel_wire::frame::{
+    FIRM_ORDERS_VERSION, MEMORY_VERSION, RECEIVE_TIME_VERSION, WRITTEN_VERSION,
+};
 
 /// The behaviour of all simulated clients of a run.
 #[derive(Clone, Copy, Debug)]
@@ -41,22 +44,31 @@ pub fn asks_for_quorum(client: usize) -> bool {
 }
 
 impl Habits {
-    /// The session layer of a client process with these habits.
+    /// The session layer of a client process with these habits. It speaks the oldest schema that
+    /// has what they need, so that older schemas are tested too.
     #[must_use]
     pub fn initiator(&self, client: usize, config: &ClientConfig) -> Initiator {
         let mut initiator = Initiator::new(config);
         // The checkers expect the log to have each request that a client has made.
         initiator.send_cancelled_orders();
-        if self.reads_notices {
-            initiator.read_notices();
-        }
-        if self.quotes || self.reads_notices && client.is_multiple_of(3) {
-            initiator.receive_times();
-        }
-        if self.knows_memory && takes_memory(client) {
+        let accepts_memory = self.knows_memory && takes_memory(client);
+        let version = if self.quotes || self.reads_notices && client.is_multiple_of(3) {
+            RECEIVE_TIME_VERSION
+        } else if accepts_memory {
+            MEMORY_VERSION
+        } else if self.reads_notices {
+            FIRM_ORDERS_VERSION
+        } else {
+            WRITTEN_VERSION
+        };
+        initiator.speak_schema(version);
+        if accepts_memory {
             initiator.accept_memory();
         } else if self.knows_memory && asks_for_quorum(client) {
-            initiator.require_ack(gavel_types::AckRule::Quorum);
+            initiator.require_ack(AckRule::Quorum);
+        } else if version == RECEIVE_TIME_VERSION {
+            // The SDK of 0.5.0 asks for this, and the pinned seeds depend on each byte.
+            initiator.require_ack(AckRule::Local);
         }
         initiator
     }

@@ -26,7 +26,6 @@ fn accounts(market: &Market) -> impl Iterator<Item = Account> + Clone + use<> {
 fn connect(market: &Market, key: Option<Key>) -> Result<Client> {
     let access = Access { addrs: vec![market.node], key, ..Access::default() };
     let mut client = access.connect(new_uuid(), |config| config.in_flight_max = TRANSFERS_MAX)?;
-    client.read_notices();
     ensure!(client.poll_until(PATIENCE, &mut |_| {}, Client::is_established)?, "no session");
     Ok(client)
 }

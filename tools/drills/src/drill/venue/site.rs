@@ -225,8 +225,6 @@ impl Site {
         let key = Some(Key::read(&self.dir.join(format!("{firm}.key")))?);
         let config = ClientConfig::new(addrs[0], session);
         let mut client = Client::connect(ClientConfig { addrs, key, ..config })?;
-        client.read_notices();
-        client.receive_times();
         let is_established = client.poll_until(PATIENCE, &mut |_| {}, Client::is_established)?;
         ensure!(is_established, "{firm} gets no session");
         Ok(client)
