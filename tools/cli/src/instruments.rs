@@ -17,13 +17,15 @@ pub(crate) const REQUEST: u64 = u64::MAX - 2;
 pub(crate) struct Listed(pub(crate) Option<Vec<InstrumentNotice>>);
 
 impl Listed {
-    /// Fetches the list through `client`, which must be established and have called `read_notices`.
+    /// Fetches the list through `client`, which must be established.
     /// Also returns all notices received, including the old ones that a resumed session is resent.
     pub(crate) fn ask(
         client: &mut Client,
         within: Duration,
         on_event: &mut impl FnMut(Event<'_>),
     ) -> Result<(Self, Vec<Notice>)> {
+        // The client keeps a list of any length only for a program that has asked for a notice.
+        let mut notices = Vec::from_iter(std::iter::from_fn(|| client.take_notice()));
         let seq = client.submit(&Instruments::all(REQUEST).message())?;
         let mut is_refused = false;
         let mut sink = |event: Event<'_>| match event {
@@ -42,7 +44,7 @@ impl Listed {
         // A resumed session may also receive the answers to earlier requests. Keep the last list.
         let mut gathered = Vec::new();
         let mut newest = None;
-        let notices = Vec::from_iter(std::iter::from_fn(|| client.take_notice()));
+        notices.extend(std::iter::from_fn(|| client.take_notice()));
         for notice in &notices {
             match notice.body {
                 NoticeBody::Instrument(instrument) => gathered.push(instrument),

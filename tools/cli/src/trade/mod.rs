@@ -135,7 +135,6 @@ impl<'a> Desk<'a> {
         let mut client = Client::connect_following(config, Follow::Any)?;
         args.tls.configure(&mut client);
         client.require_history(history);
-        client.read_notices();
         blotter.settlements = client.settlements();
         let mut why = String::from("no answer");
         let mut on_event = |event: Event<'_>| match event {

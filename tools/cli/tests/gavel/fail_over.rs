@@ -91,7 +91,6 @@ fn a_planned_handover_sets_off_no_cancel_on_disconnect() {
     let config = ClientConfig::new(cluster.addrs()[0], SessionUuid([1; 16]));
     let config = ClientConfig { addrs: cluster.addrs(), cod_type: 1, ..config };
     let mut client = Client::connect_following(config, Follow::Any).unwrap();
-    client.read_notices();
     assert!(client.poll_until(TIMEOUT, &mut |_| {}, Client::is_established).unwrap());
     submit(&mut client, 1);
     settle(&mut client);

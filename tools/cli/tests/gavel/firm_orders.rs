@@ -9,8 +9,8 @@ use std::net::SocketAddr;
 
 pub(crate) fn start(node: SocketAddr, session: u8, reads_notices: bool) -> Client {
     let mut client = Client::connect(ClientConfig::new(node, SessionUuid([session; 16]))).unwrap();
-    if reads_notices {
-        client.read_notices();
+    if !reads_notices {
+        client.speak_schema(2);
     }
     assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
     client

@@ -12,7 +12,6 @@ use std::net::SocketAddr;
 
 fn sign_on(venue: &Venue, node: SocketAddr, seed: u8, firm: &str) -> Client {
     let mut client = with_key(venue, node, seed, &format!("--firm {firm}"));
-    client.use_schema_6();
     assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
     client
 }

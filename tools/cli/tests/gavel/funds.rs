@@ -39,7 +39,6 @@ pub(crate) fn with_key(venue: &Venue, node: SocketAddr, seed: u8, flags: &str) -
 
 fn sign_on(venue: &Venue, node: SocketAddr, seed: u8, flags: &str) -> Client {
     let mut client = with_key(venue, node, seed, flags);
-    client.read_notices();
     assert!(client.poll_until(WITHIN, &mut |_| {}, Client::is_established).unwrap());
     client
 }
