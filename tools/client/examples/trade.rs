@@ -5,8 +5,8 @@
 //! It needs a node on that address: `cargo run --release` starts one.
 
 use gavel_client::{
-    Application, Client, ClientConfig, ClientError, DisconnectReason, Event, Follow, Key, Limit,
-    MarketDataSnapshot, MassCancel, SequencedBody,
+    Application, Client, ClientConfig, ClientError, Depth, DisconnectReason, Follow, Key, Limit,
+    MassCancel, NoticeBody, SequencedBody, Update,
 };
 use gavel_types::{
     ClOrdId, MarketDataQuery, MdLevel, MdReqId, OrderRejectReason, Price, Qty, SessionUuid, Side,
@@ -14,7 +14,7 @@ use gavel_types::{
 };
 use std::io::ErrorKind;
 use std::net::{SocketAddr, ToSocketAddrs};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 const SYMBOL: SymbolId = SymbolId(1);
 const BUY: ClOrdId = ClOrdId(1);
@@ -49,8 +49,9 @@ fn main() {
 }
 
 fn run(address: &str) -> Outcome<()> {
-    let mut client = connect(resolve(address)?, address)?;
+    let mut client = connect(resolve(address)?)?;
     let mut seen = Seen::default();
+    receive_until(&mut client, &mut seen, Client::is_established, address)?;
     send(&mut client, &mut seen, &[], address)?;
     let price = free_price(seen.best)?;
     let order = |cl_ord_id, side, time_in_force| {
@@ -65,8 +66,7 @@ fn run(address: &str) -> Outcome<()> {
     }
     // Finish the session, so that the engine may forget it.
     client.finish();
-    let is_finished = client.poll_until(TIMEOUT, &mut |_| {}, Client::is_finished);
-    is_finished.map_err(|error| explain(&error, address))?;
+    receive_until(&mut client, &mut seen, Client::is_finished, address)?;
     client.close();
     if seen.filled == [QTY.0; 2] {
         println!("done: both orders are filled, and the book is as it was");
@@ -82,7 +82,7 @@ fn resolve(address: &str) -> Outcome<SocketAddr> {
     })
 }
 
-fn connect(addr: SocketAddr, address: &str) -> Outcome<Client> {
+fn connect(addr: SocketAddr) -> Outcome<Client> {
     let nanos = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
     // A unique session id, from the time and the process id.
     let name = nanos << 32 | u128::from(std::process::id());
@@ -93,14 +93,8 @@ fn connect(addr: SocketAddr, address: &str) -> Outcome<Client> {
         ..ClientConfig::new(addr, SessionUuid(name.to_le_bytes()))
     };
     // Any node of a cluster redirects the client to the leader.
-    let mut client = Client::connect_following(config, Follow::Any)
-        .map_err(|error| format!("cannot create a client: {error}"))?;
-    let ready = client.poll_until(TIMEOUT, &mut |_| {}, Client::is_established);
-    match ready {
-        Ok(true) => Ok(client),
-        Ok(false) => Err(format!("{address} took the connection and did not answer")),
-        Err(error) => Err(explain(&error, address)),
-    }
+    Client::connect_following(config, Follow::Any)
+        .map_err(|error| format!("cannot create a client: {error}"))
 }
 
 /// Sends messages and prints their reports. A book query is sent last: reports come in order, so
@@ -116,21 +110,47 @@ fn send(
     for message in messages.iter().chain([&Application::MarketData(query)]) {
         client.submit(message).map_err(|error| error.to_string())?;
     }
-    client.flush();
-    let mut tell = |event: Event<'_>| seen.hear(&event);
-    let answered = client.poll_until(TIMEOUT, &mut tell, |client| client.in_flight() == 0);
-    match answered {
-        Ok(true) => Ok(()),
-        Ok(false) => Err(format!("{address} did not answer within {TIMEOUT:?}")),
-        Err(error) => Err(explain(&error, address)),
+    receive_until(client, seen, |client| client.in_flight() == 0, address)
+}
+
+/// Takes updates until none is left and `is_done`. That also connects, and sends what is queued.
+fn receive_until(
+    client: &mut Client,
+    seen: &mut Seen,
+    is_done: fn(&Client) -> bool,
+    address: &str,
+) -> Outcome<()> {
+    let began = Instant::now();
+    loop {
+        while let Some(update) = client.next_update().map_err(|error| explain(&error, address))? {
+            seen.on_update(update);
+        }
+        if is_done(client) {
+            return Ok(());
+        }
+        let Some(left) = TIMEOUT.checked_sub(began.elapsed()) else {
+            return Err(format!("{address} did not answer within {TIMEOUT:?}"));
+        };
+        client.wait(left).map_err(|error| format!("cannot wait for {address}: {error}"))?;
     }
 }
 
 impl Seen {
-    fn hear(&mut self, event: &Event<'_>) {
-        let Event::Report(report) = event else { return };
-        match &report.body {
-            SequencedBody::MarketData(book) => self.best = best(book),
+    fn on_update(&mut self, update: Update<'_>) {
+        match update {
+            Update::Report(report) => self.on_report(&report.sequenced.body),
+            Update::Depth(book) => self.best = best(book),
+            Update::Notice(notice) => {
+                if let NoticeBody::Bust(bust) = notice.body {
+                    println!("  the venue has busted trade {}", bust.trd_match_id);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn on_report(&mut self, body: &SequencedBody<'_>) {
+        match body {
             SequencedBody::New(new) => println!("  the {} is accepted", side(new.order.side)),
             SequencedBody::Trade(trade) => {
                 let order = &trade.order;
@@ -159,9 +179,9 @@ impl Seen {
     }
 }
 
-fn best(book: &MarketDataSnapshot<'_>) -> (Option<Price>, Option<Price>) {
-    let price = |level: MdLevel| level.price;
-    (book.bids.iter().next().map(price), book.asks.iter().next().map(price))
+fn best(book: &Depth) -> (Option<Price>, Option<Price>) {
+    let price = |level: &MdLevel| level.price;
+    (book.bids.first().map(price), book.asks.first().map(price))
 }
 
 /// A price inside the spread, so that the two orders trade only with each other.
