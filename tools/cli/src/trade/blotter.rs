@@ -427,11 +427,6 @@ impl Blotter {
             (Some("RiskNotional"), _) if is_funded && rejected.order.is_none() => {
                 " (insufficient funds, or a risk limit)".into()
             }
-            (Some("PriceBand"), _)
-                if is_funded && rejected.order.is_some_and(|it| it.price == Price::NULL) =>
-            {
-                " (insufficient funds, or a price band)".into()
-            }
             (Some("IncorrectQuantity" | "UnsupportedOrderCharacteristic"), _)
                 if rejected.order.is_some_and(|it| it.qty == Qty(0)) =>
             {
