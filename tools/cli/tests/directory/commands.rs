@@ -76,9 +76,10 @@ fn shards_and_measurements_run_from_the_command_line() {
     assert!(run("shards map").starts_with("1 2\n2 1\n"));
     run("shards leave 1");
     assert_eq!(run("shards get k"), "v\n");
-    assert!(run("scale watchers 100 --json").contains("\"events\":10000"));
-    assert!(run("scale keys 3000 --json").contains("\"keys\":3000"));
-    assert!(run("bench batch --seconds 1 --json").contains("\"failed\":0"));
+    let lab = |line| succeed(&mut gavel(&format!("lab {line} --json --endpoints {endpoints}")));
+    assert!(lab("directory-scale watchers 100").contains("\"events\":10000"));
+    assert!(lab("directory-scale keys 3000").contains("\"keys\":3000"));
+    assert!(lab("directory-bench batch --seconds 1").contains("\"failed\":0"));
 }
 
 #[test]

@@ -90,7 +90,7 @@ fn a_change_follows_a_handover_and_a_verb_for_a_standby_refuses_a_list() {
     for account in 1..=8 {
         venue.json(
             0,
-            &format!("kill-switch on --account {account} --admin {},data", deposed_primary()),
+            &format!("venue kill-switch on --account {account} --admin {},data", deposed_primary()),
         );
     }
     venue.refuses(2, "cluster drain --undo --admin data,data", "one node");
@@ -107,7 +107,7 @@ fn an_idempotency_key_outlives_the_primary_that_took_it() {
     cluster.change(all, "venue kill-switch on --account 7");
     cluster.nodes.kill(cluster.nodes.addrs()[usize::from(dead) - 1]).unwrap();
     cluster.change(all, release);
-    let (_, active) = cluster.until(all, "kill-switch list", |_, it| it["error"].is_null());
+    let (_, active) = cluster.until(all, "venue kill-switch list", |_, it| it["error"].is_null());
     assert_eq!(active["kill_switches"][0]["target"], 7, "the repeat has lifted a later stop");
     cluster.change(all, add);
     cluster.until(all, &add.replace("SAP", "BMW"), |_, no| no["code"] == "idempotency_key_reused");
@@ -117,8 +117,8 @@ fn an_idempotency_key_outlives_the_primary_that_took_it() {
 fn a_removed_node_does_not_pass_its_state_off_as_the_venues() {
     let mut cluster = Cluster::start();
     let rest = &[2, 3];
-    cluster.change(&[1, 2, 3], "transfer --to 2");
-    cluster.change(rest, "leave 1");
+    cluster.change(&[1, 2, 3], "cluster transfer --to 2");
+    cluster.change(rest, "cluster leave 1");
     cluster.until(&[1], "status", |_, status| finds(status, "removed"));
     for line in
         ["venue kill-switch list", "venue limits", "venue limits 7", "venue instrument show"]
@@ -135,21 +135,24 @@ fn a_removed_node_does_not_pass_its_state_off_as_the_venues() {
 fn a_planned_switchover_follows_the_runbook() {
     let cluster = Cluster::start();
     let all = &[1, 2, 3];
-    let (old, _) = cluster.change(all, "stop-orders");
-    cluster.until(all, "stop-orders", |_, no| no["code"] == "not_primary" && no["leader"].is_u64());
+    let (old, _) = cluster.change(all, "venue stop-orders");
+    cluster.until(all, "venue stop-orders", |_, no| {
+        no["code"] == "not_primary" && no["leader"].is_u64()
+    });
     let new = old % 3 + 1;
-    cluster.until(&[new], "promote", |_, answer| {
+    cluster.until(&[new], "cluster takeover", |_, answer| {
         let probes = [new, old].map(|node| cluster.probe(node, "/primary"));
         answer["summary"].to_string().contains("still stopped") && probes == [Some(200), Some(503)]
     });
-    cluster.change(all, "start-orders");
+    cluster.change(all, "venue start-orders");
     cluster.until(&[old], "status", |_, status| status["venue"]["stopped"] == false);
 
-    cluster.until(&[new], "drain", |_, done| done["leader"].is_u64() && done["leader"] != new);
-    cluster.until(&[new], "promote", |_, refusal| refusal["code"] == "maintenance");
+    cluster
+        .until(&[new], "cluster drain", |_, done| done["leader"].is_u64() && done["leader"] != new);
+    cluster.until(&[new], "cluster takeover", |_, refusal| refusal["code"] == "maintenance");
     assert_ne!(cluster.probe(new, "/readyz"), Some(200));
-    cluster.change(&[new], "drain --undo");
-    assert_eq!(cluster.change(all, &format!("transfer --to {new}")).1["leader"], new);
+    cluster.change(&[new], "cluster drain --undo");
+    assert_eq!(cluster.change(all, &format!("cluster transfer --to {new}")).1["leader"], new);
 }
 
 #[test]
@@ -201,7 +204,7 @@ fn the_api_and_the_control_socket_share_their_checks_and_their_audit_trail() {
 fn after_a_crash_the_survivors_say_who_leads_and_what_is_wrong() {
     let mut cluster = Cluster::start();
     let all = &[1, 2, 3];
-    cluster.change(all, "kill-switch on --member 7");
+    cluster.change(all, "venue kill-switch on --member 7");
     for node in all {
         cluster.until(&[*node], "status", |_, status| finds(status, "kill_switch"));
     }
@@ -212,21 +215,23 @@ fn after_a_crash_the_survivors_say_who_leads_and_what_is_wrong() {
     cluster.nodes.kill(orders).unwrap();
     assert_eq!(cluster.run(dead, "status").0, 2);
     let rest = &[dead % 3 + 1, (dead + 1) % 3 + 1];
-    cluster.change(rest, "mass-cancel --venue");
+    cluster.change(rest, "venue mass-cancel --venue");
     cluster.until(rest, "status", |_, status| {
         ["peer_down", "quorum_at_risk", "kill_switch"].iter().all(|code| finds(status, code))
             && status["replication"]["lag_seconds"].as_f64() > Some(0.0)
     });
     cluster.until(rest, "status", |_, status| status["totals"]["failovers"].as_u64() > Some(0));
-    cluster.until(rest, &format!("transfer --to {dead}"), |_, no| no["code"] == "no_successor");
-    let leave = format!("leave {} --dry-run", rest[0]);
+    cluster.until(rest, &format!("cluster transfer --to {dead}"), |_, no| {
+        no["code"] == "no_successor"
+    });
+    let leave = format!("cluster leave {} --dry-run", rest[0]);
     cluster.until(rest, &leave, |_, no| no["detail"].to_string().contains("majority"));
 
-    cluster.change(rest, &format!("leave {dead}"));
+    cluster.change(rest, &format!("cluster leave {dead}"));
     cluster.until(rest, "status", |_, status| status["replication"]["voters"] == 2);
     std::fs::remove_dir_all(cluster.nodes.data(orders).unwrap()).unwrap();
     cluster.nodes.restart(orders).unwrap();
-    cluster.change(rest, &format!("join {dead} --address {address} --orders {orders}"));
+    cluster.change(rest, &format!("cluster join {dead} --address {address} --orders {orders}"));
     cluster.until(&[dead], "status", |node, status| {
         finds(status, "kill_switch") && cluster.probe(node, "/readyz") == Some(200)
     });

@@ -50,7 +50,7 @@ fn an_order_is_traced_and_its_book_replayed_also_once_the_log_is_gone() {
     std::fs::copy(&own, venue.path("data/rep-f000000000000000.gvf")).unwrap();
     std::fs::rename(&own, venue.path("data/rep-f000000000000001.gvf")).unwrap();
     assert_eq!(venue.json(0, &by_id)["steps"], stored["steps"], "fetched reports count once");
-    venue.refuses(2, &until(0), "data restore an older backup");
+    venue.refuses(2, &until(0), "restore an older backup");
     venue.json(0, "data snapshot verify data");
     // Where the tests run as root, the directory now belongs to a service's user.
     let _ = std::os::unix::fs::chown(venue.path("data"), Some(1), None);

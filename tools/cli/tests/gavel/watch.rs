@@ -35,7 +35,7 @@ fn a_failed_command_an_unknown_symbol_and_a_book_in_use_are_reported() {
     assert!(status == 2 && report["error"].to_string().contains("no symbol 99"), "{report}");
     // The first inner run only queries, and gives the outer one time to place orders.
     let inner =
-        r#"for flag in --json --orders; do "$0" drill watch --connect "$1" $flag; done 2>said"#;
+        r#"for flag in --json --orders; do "$0" lab drill watch --connect "$1" $flag; done 2>said"#;
     let program = env!("CARGO_BIN_EXE_gavel");
     watch(dir.path(), &node, &["--orders", "--", "sh", "-c", inner, program, &node.addr]);
     let said = std::fs::read_to_string(dir.path().join("said")).unwrap();

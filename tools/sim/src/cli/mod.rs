@@ -235,7 +235,6 @@ mod tests {
         assert_eq!(name("--mutate sdk-alters"), Ok("single"));
         assert_eq!(name("--mutate vote-forgotten"), Ok("venue-disks"));
         assert_eq!(name("--mutate core-vote-twice --profile cluster-all"), Ok("venue-quorum"));
-        assert_eq!(name("--mutate state-drifts --profile cluster-everything"), Ok("storm"));
         assert!(name("--mutate vote-forgotten --profile storm").is_err());
         assert!(name("--mutate vote-forgotten --profile all").is_err());
         assert!(name("--profile none").is_err());

@@ -80,7 +80,7 @@ fn invalid_options_print_an_error_and_exit_with_2() {
         "--profile none",
         "--mutate none",
         "--mutate vote-forgotten --profile storm",
-        "--mutate state-drifts --mixed",
+        "--mutate unrepeatable --mixed",
         "--profile storm --without wipe",
         "--profile venue-calm --countdown",
         "--until 12",

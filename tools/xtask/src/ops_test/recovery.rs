@@ -45,9 +45,9 @@ pub(super) fn backup_and_restore(lab: &Lab) -> Result<()> {
     ensure!(saved == restored, "the restored state differs");
     // The backup was made while the client had resting orders, which must be back.
     let (primary, _) = lab.primary()?;
-    let listed = lab.admin(primary, "symbols")?;
+    let listed = lab.admin(primary, "venue instrument show")?;
     ensure!(listed["symbols"][0]["orders"].as_u64() > Some(0), "the book is empty: {listed}");
-    lab.admin(primary, "mass-cancel --symbol 1")?;
+    lab.admin(primary, "venue mass-cancel --symbol 1")?;
     open(lab, primary)?;
     // A gap is recorded only after twice `archive.delay_s`.
     wait_until("the archives to go on", || Ok(whole_archives(lab).is_ok()))?;
