@@ -39,7 +39,17 @@ fn release_shadow(process: u32) {
     assert_eq!(unsafe { libc::ptrace(libc::PTRACE_DETACH, thread, none, none) }, 0);
 }
 
+/// Whether a stopped thread was in a futex wait. After a signal, the kernel restarts a timed one.
+fn was_parked(process: u32, thread: libc::pid_t) -> bool {
+    let state = std::fs::read_to_string(format!("/proc/{process}/task/{thread}/syscall")).unwrap();
+    let call = state.split(' ').next().and_then(|number| number.parse().ok());
+    matches!(call, Some(libc::SYS_futex | libc::SYS_restart_syscall))
+}
+
 /// Freezes a node's shadow thread until the calling thread ends. False if ptrace is not allowed.
+///
+/// It freezes the thread between two duty cycles: inside `malloc`, it would keep the lock of an
+/// arena that other threads share.
 fn hold_shadow(process: u32) -> bool {
     let thread = shadow_of(process);
     let none = null_mut::<u8>();
@@ -47,7 +57,16 @@ fn hold_shadow(process: u32) -> bool {
     let trace = |request| unsafe { libc::ptrace(request, thread, none, none) } == 0;
     // SAFETY: the status may be null.
     let is_stopped = || unsafe { libc::waitpid(thread, null_mut(), libc::__WALL) } == thread;
-    trace(libc::PTRACE_SEIZE) && trace(libc::PTRACE_INTERRUPT) && is_stopped()
+    if !trace(libc::PTRACE_SEIZE) {
+        return false;
+    }
+    eventually("the shadow is frozen while it is parked", || {
+        assert!(trace(libc::PTRACE_INTERRUPT) && is_stopped());
+        let is_parked = was_parked(process, thread);
+        assert!(is_parked || trace(libc::PTRACE_CONT));
+        is_parked
+    });
+    true
 }
 
 #[test]
