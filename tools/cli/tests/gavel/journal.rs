@@ -1,7 +1,7 @@
 //! `gavel data journal` on the stored logs of version 1, on damaged copies of them, and on the log
 //! of a real node.
 
-use crate::snapshot::run_until_snapshot;
+use crate::snapshot::crash_twice;
 use crate::{gavel, gavel_json, place};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -269,24 +269,7 @@ fn the_log_of_a_node_that_was_killed_reads_as_it_ran_from_every_snapshot() {
     let small = std::fs::read_to_string(dir.path().join("small.toml")).unwrap();
     let often = format!("{small}[snapshots]\nevery_records = 100\n");
     std::fs::write(dir.path().join("often.toml"), often).unwrap();
-    let storm = [
-        "lab",
-        "drill",
-        "crash",
-        "--kills",
-        "2",
-        "--seed",
-        "7",
-        "--spell-ms",
-        "1000",
-        "--sessions",
-        "2",
-    ];
-    let more = ["--config", "often.toml", "--data", "log"];
-    let (status, report) = gavel_json(dir.path(), &[&storm[..], &more[..]].concat());
-    assert_eq!(status, 0, "{report}");
-    // On a busy machine every node may have been killed before its first snapshot.
-    run_until_snapshot(dir.path(), "often.toml");
+    let report = crash_twice(dir.path(), "often.toml", "--spell-ms 1000 --sessions 2");
     let (status, verified) = gavel_json(dir.path(), &["data", "journal", "verify", "log"]);
     assert_eq!(status, 0, "{verified}");
     let starts = verified["starts"].as_array().unwrap();

@@ -8,28 +8,23 @@ use tempfile::TempDir;
 /// A directory with the log of a node that was killed, `log`, with a snapshot.
 fn left_behind() -> TempDir {
     let dir = place();
-    let args = [
-        "lab",
-        "drill",
-        "crash",
-        "--kills",
-        "2",
-        "--seed",
-        "7",
-        "--spell-ms",
-        "300",
-        "--sessions",
-        "3",
-    ];
-    let more = ["--config", "small.toml", "--data", "log"];
-    let (status, report) = gavel_json(dir.path(), &[&args[..], &more[..]].concat());
-    assert_eq!(status, 0, "{report}");
-    run_until_snapshot(dir.path(), "small.toml");
+    crash_twice(dir.path(), "small.toml", "--spell-ms 300 --sessions 3");
     dir
 }
 
+/// Leaves the data directory `log` of a node that was killed twice under load, with a snapshot.
+/// Returns the drill's report.
+pub(crate) fn crash_twice(dir: &Path, config: &str, load: &str) -> serde_json::Value {
+    let line = format!("lab drill crash --kills 2 --seed 7 --data log --config {config} {load}");
+    let (status, report) = gavel_json(dir, &line.split(' ').collect::<Vec<_>>());
+    assert_eq!(status, 0, "{report}");
+    // On a busy machine every node may have been killed before its first snapshot.
+    run_until_snapshot(dir, config);
+    report
+}
+
 /// Runs a node on `log` until there is a snapshot, and kills it.
-pub(crate) fn run_until_snapshot(dir: &Path, config: &str) {
+fn run_until_snapshot(dir: &Path, config: &str) {
     let node = crate::small_node::Node::start(dir, config);
     let began = Instant::now();
     node.process.signal(gavel_lab::Signal::USR1).unwrap();
