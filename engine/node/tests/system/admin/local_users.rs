@@ -5,6 +5,7 @@ use crate::support::client_frames::negotiate;
 use crate::support::{Client, Config, NodeDir};
 use gavel_admin::client::{Credentials, url_of};
 use gavel_wire::server::ServerMessage;
+use std::assert_matches;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
@@ -60,9 +61,10 @@ fn the_order_port_asks_another_user_of_the_host_for_a_key_unless_it_is_trusted()
     connect_as(0, 1).negotiate();
     connect_as(4711, 2).negotiate();
     let mut stranger = connect_as(65_534, 3);
+    assert_matches!(stranger.hear_next().message(), ServerMessage::Challenge { .. });
     stranger.send(&negotiate(3));
     node.wait_until_said("users other than root and the node's");
-    assert!(matches!(stranger.hear_next().message(), ServerMessage::NegotiationReject { .. }));
+    assert_matches!(stranger.hear_next().message(), ServerMessage::NegotiationReject { .. });
 }
 
 #[test]
