@@ -9,7 +9,7 @@
 //! Inputs -> outputs: announcements and starts, the disk -> verdicts.
 //! Invariants: the checker reads the disk, and computes states with the reference machine.
 //! Not here: stored reports, which the ledger checks when a client fetches them.
-//! Source: SAFETY 2; docs/operating/troubleshooting.md.
+//! Source: SAFETY 2; docs/operating/recovery.md.
 
 use super::{Oracle, Verdict, Violation};
 use crate::shared::ports::StartClock;
