@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn the_manual_names_the_twenty_that_matter_most_in_their_order() {
-        let manual = include_str!("../../docs/operating/tuning.md");
+        let manual = include_str!("../../docs/reference/tuning.md");
         let manual = manual.split("\n## ").find(|part| part.starts_with("The twenty")).unwrap();
         let named: Vec<_> = manual.split('`').skip(1).step_by(2).collect();
         let first: Vec<_> = checklist().iter().take(20).map(|knob| knob.name.as_str()).collect();
