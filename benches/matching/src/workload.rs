@@ -3,7 +3,7 @@
 //! Inputs -> outputs: a file <-> operations; operations -> trades, counted and hashed.
 //! Invariants: two books that made the same trades have the same [`Tally`], in any order.
 //! Limits: a workload is held in memory (24 bytes an operation); ids are below [`IDS_MAX`].
-//! Not here: timing Gavel's book (matching.rs). docs/internals/benchmarks.md describes the file
+//! Not here: timing Gavel's book (matching.rs). benches/README.md describes the file
 //! format.
 
 mod generate;

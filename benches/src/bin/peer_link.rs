@@ -1,6 +1,6 @@
 //! `peer_link`: log records a second through a peer stream, beside bare TCP, in turns on loopback.
 //!
-//! A stream compresses only when its link is the limit: docs/internals/benchmarks.md says how to
+//! A stream compresses only when its link is the limit: benches/README.md says how to
 //! slow it.
 #![forbid(unsafe_code)]
 

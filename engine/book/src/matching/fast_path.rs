@@ -3,7 +3,7 @@
 //!
 //! Inputs -> outputs: as new_order.rs, sweep.rs, cancel.rs and replace.rs.
 //! Invariants: every result equals that of the general path in those files. **If you change a rule
-//! there, change it here**: docs/internals/matching-core.md has the table. Whatever is not plain
+//! there, change it here**: engine/book/README.md has the table. Whatever is not plain
 //! goes to the general path before anything changed, or between two trades.
 //! Not here: every other order; trades (cross.rs); quotes (quotes.rs).
 //!

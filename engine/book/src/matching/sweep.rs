@@ -9,7 +9,7 @@
 //! computing the fillable quantity in advance (fill_or_kill.rs).
 //!
 //! **Changing a rule**: change it in RULES.md, in the naive book, on the general path, and for
-//! plain orders on the fast path as well. docs/internals/matching-core.md has each rule's places.
+//! plain orders on the fast path as well. engine/book/README.md has each rule's places.
 
 use crate::book::{Book, Step, Task};
 use crate::ledger::Roles;

@@ -6,7 +6,7 @@
 //! Invariants: outbound MsgSeqNums depend only on the log. A request counts as received only once
 //! the node has answered it, so the firm is asked to resend an order that did not reach the log.
 //! Not here: connections and timers. What a session decides reaches the fold through the log.
-//! Source: docs/internals/fix-sessions.md.
+//! Source: engine/fix/README.md.
 
 mod apply_reports;
 mod busted_order_lookup;

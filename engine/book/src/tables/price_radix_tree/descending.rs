@@ -5,7 +5,7 @@
 //!
 //! The next value is found from the leaf's bitmap alone, so the CPU can load several of the
 //! caller's price levels in parallel. A lookup of each next key would have to wait for the previous
-//! level. SIMD gathers are slower than this loop (docs/internals/benchmarks.md).
+//! level. SIMD gathers are slower than this loop (benches/README.md).
 
 use super::{DEPTH_MAX, PageId, Pages, STEP, Tree};
 
