@@ -94,6 +94,12 @@ impl Admitted {
             RefusedLogon::UnwantedKey(address) => {
                 return format!("a logon from {address} is refused: the venue takes no keys");
             }
+            RefusedLogon::OldSchema(address, version) => {
+                return format!(
+                    "a logon from {address} is refused: its schema version {version} is too old. \
+                     Generate the client's codec again from this release's gavel.xml"
+                );
+            }
             RefusedLogon::GaveWay(address) => {
                 return format!(
                     "the order port is full, and {address} has the most connections without a \

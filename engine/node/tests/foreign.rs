@@ -62,8 +62,6 @@ fn foreign_clients_of_every_version_trade_over_the_wire() {
         "tests/schemas/version_5.xml",
         "tests/schemas/version_3.xml",
         "tests/schemas/version_2.xml",
-        "tests/schemas/version_1.xml",
-        "tests/schemas/version_0.xml",
     ];
     for schema in schemas.iter().chain(&schemas[..1]) {
         let output = Command::new(&python)

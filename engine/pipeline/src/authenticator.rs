@@ -73,6 +73,8 @@ pub enum RefusedLogon {
     NoKey(IpAddr),
     /// Its logon had a key, and the venue takes none.
     UnwantedKey(IpAddr),
+    /// Its logon had this schema version, which is too old.
+    OldSchema(IpAddr, u16),
     /// It had not logged on when the port was full, and gave way to another.
     GaveWay(IpAddr),
 }
@@ -293,6 +295,9 @@ impl<V: Verifier> Agent for Authenticator<V> {
                     self.links.answers.push(FromAuthenticator::Verified { conn, identity });
                 }
                 ToAuthenticator::NoKey(address) => self.refused.push(RefusedLogon::NoKey(address)),
+                ToAuthenticator::OldSchema(from, version) => {
+                    self.refused.push(RefusedLogon::OldSchema(from, version));
+                }
                 ToAuthenticator::UnwantedKey(from) => {
                     self.refused.push(RefusedLogon::UnwantedKey(from));
                 }

@@ -12,7 +12,7 @@ use gavel_types::{
 };
 use gavel_wire::acceptor::Claim;
 use gavel_wire::client::RetransmitRequest;
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 
 /// A marker that the gateway sends to a member's sequencer: the commands after it were accepted
 /// while this node led in `term`. The marker itself is never logged.
@@ -29,12 +29,12 @@ pub(crate) fn spoken_for(command: &Command) -> Option<Term> {
 /// Gateway to egress: unsequenced answers and requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ToEgress {
-    /// Sets the schema numbering in which messages to this client are encoded. Sent before the
+    /// Says which messages this client reads. Sent before the
     /// connection's first command is logged.
     Reads {
         conn: ConnId,
-        /// The numbering of the schema version in the client's Negotiate or Establish.
-        numbers: Numbers,
+        /// By the schema version of the client's Negotiate or Establish.
+        reads: Reads,
         /// The client knows the rule `memory`, and has asked for no other.
         takes_memory: bool,
     },
@@ -112,6 +112,8 @@ pub enum ToAuthenticator {
     NoKey(IpAddr),
     /// For the operator: a logon from this address had a key, and the venue takes none.
     UnwantedKey(IpAddr),
+    /// For the operator: a logon from this address had this schema version, which is too old.
+    OldSchema(IpAddr, u16),
     /// For the operator: a connection from this address had not logged on, and gave way to another.
     GaveWay(IpAddr),
 }

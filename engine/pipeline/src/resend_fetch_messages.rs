@@ -6,7 +6,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use gavel_types::{ConnId, FillsQuery, Index, ReportNo, SessionSlot, SessionUuid};
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 use gavel_wire::server::Stamps;
 
 /// The size of a page, and also the largest uncompressed chunk, so that any chunk fits in a page.
@@ -72,7 +72,7 @@ pub struct Fetch {
     /// The `release` index at the time of the request; it covers all wanted reports.
     pub(crate) released: Index,
     /// The schema numbering that the client uses.
-    pub(crate) numbers: Numbers,
+    pub(crate) reads: Reads,
     /// The client's schema version has ReceiveTime.
     pub(crate) reads_receive_times: bool,
     /// The envelope stamps to put on the frames.

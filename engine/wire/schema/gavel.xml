@@ -19,9 +19,9 @@
     instrument's status, a firm's limits and its fills of the day, and mass quotes with their
     protection. Its clients get reports from memory only if they ask for that AckRule.
 
-    Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. Versions 0 and 1
-    number some codes in another way. The version in the header of Negotiate and Establish says
-    which numbers a client reads, so what was generated from an older schema works as it did.
+    Codes are FIXP's and FIX's; those that neither has are numbered from 100 on. The version in the
+    header of Negotiate and Establish says which messages a client reads, so what was generated from
+    version 2 or later works as it did. A logon of version 0 or 1 gets Terminate with Unrecognized.
 
     Every sequenced message of the server begins with the same 50 bytes, MsgSeqNum to PossResend.
     Its envelope (from SenderTerm on) is stamped when it is sent; the rest is the same on every node

@@ -112,7 +112,7 @@ impl Close {
     }
 
     /// The code mapped to one that older readers know: nodes of an earlier build, which read the
-    /// log, and clients of schema versions 0 to 2.
+    /// log, and clients of schema version 2.
     #[must_use]
     pub const fn older_code(&self) -> TerminationCode {
         match self.code {

@@ -13,7 +13,6 @@
 //! Not here: the meaning of the block; resynchronisation (a fault ends the stream).
 //! Source: SOFH 1.0; SBE 1.0, message structure.
 
-use crate::numbers::Numbers;
 use crate::server::MAX_SERVER_FRAME_BYTES;
 use crate::template::{Block, Grown, Template};
 use zerocopy::byteorder::{big_endian, little_endian};
@@ -24,6 +23,9 @@ pub const SCHEMA_ID: u16 = 18262;
 
 /// Version of the schema that this build speaks.
 pub const SCHEMA_VERSION: u16 = 6;
+
+/// The oldest version with which a client can log on.
+pub const OLDEST_VERSION: u16 = 2;
 
 /// The version that this build writes in headers. Its clients may refuse a later one, so only
 /// Negotiate, Establish and messages that this version cannot express carry a later one.
@@ -218,10 +220,10 @@ impl<'a> Frame<'a> {
         self.view_with_groups()
     }
 
-    /// The numbering of enumeration codes that the frame's version uses.
+    /// True if the version is older than any that a client may speak. Stored reports can have it.
     #[must_use]
-    pub fn numbers(&self) -> Numbers {
-        Numbers::of(self.version)
+    pub fn is_early(&self) -> bool {
+        self.version < OLDEST_VERSION
     }
 
     /// The root block of a template that has grown. Fields that an older sender lacks get defaults.
@@ -230,27 +232,13 @@ impl<'a> Frame<'a> {
         if self.version >= T::GROWN_IN {
             return self.view().copied();
         }
-        self.view_older(T::FIRST_BYTES)
-    }
-
-    /// As [`Self::view_grown`], for a template that has grown a second time, by its SecurityMark.
-    #[inline(always)]
-    pub(crate) fn view_marked<T: Grown>(&self) -> Result<T, BlockFault> {
-        if (T::GROWN_IN..MARKS_VERSION).contains(&self.version) {
-            return self.view_older(size_of::<T>() - MARK_BYTES);
-        }
-        self.view_grown()
-    }
-
-    #[inline(always)]
-    fn view_older<T: Grown>(&self, older_bytes: usize) -> Result<T, BlockFault> {
         match self.block.len() {
             _ if !self.groups.is_empty() => Err(BlockFault::Long),
-            bytes if bytes < older_bytes => Err(BlockFault::Short),
-            bytes if bytes > older_bytes => Err(BlockFault::Long),
+            bytes if bytes < T::FIRST_BYTES => Err(BlockFault::Short),
+            bytes if bytes > T::FIRST_BYTES => Err(BlockFault::Long),
             _ => {
                 let mut block = T::absent();
-                block.as_mut_bytes()[..older_bytes].copy_from_slice(self.block);
+                block.as_mut_bytes()[..T::FIRST_BYTES].copy_from_slice(self.block);
                 Ok(block)
             }
         }

@@ -41,9 +41,9 @@ pub struct TemplateLayout {
     pub id: u16,
     /// Bytes of the root block.
     pub block_bytes: usize,
-    /// The root block's size in the first version that had this template.
+    /// The root block's size before it grew.
     pub first_bytes: usize,
-    /// The schema version in which the block first grew; 0 if it never grew.
+    /// The first schema version from 2 on in which the block grew; 0 if there is none.
     pub grown_in: u16,
     /// Fields of the root block.
     pub fields: &'static [Field],

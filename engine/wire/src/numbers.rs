@@ -1,14 +1,11 @@
-//! The wire values of enumeration codes, by schema version.
+//! The wire values of enumeration codes.
 //!
-//! From version 2 on, a code is FIXP's or FIX's where either defines it. Other codes start at 100,
-//! the range that FIX reserves for bilateral use. Versions 0 and 1 number some codes differently,
-//! and their clients keep getting those numbers.
+//! A code is FIXP's or FIX's where either defines it. Other codes start at 100, the range that FIX
+//! reserves for bilateral use.
 //!
-//! Inputs -> outputs: a gavel-types enum value and [`Numbers`] <-> a byte.
-//! Invariants: within one enumeration and version two codes never share a number. The numbers in
-//! gavel-types, which logs and snapshots hold, are those of version 1 and never change.
-//! Limits: none.
-//! Not here: the position of a code in a message (`server/schema_conversion.rs`).
+//! Inputs -> outputs: a gavel-types enum value <-> a byte.
+//! Invariants: within one enumeration two codes never share a number. The numbers in gavel-types,
+//! which logs and snapshots hold, differ from these and never change.
 //! Source: FIXP 1.1, FIX 5.0 SP2 (Reserved100Plus).
 
 use gavel_types::{
@@ -16,77 +13,28 @@ use gavel_types::{
     NegotiationRejectCode, StpInstruction,
 };
 
-/// The code numbering that a client uses, given by the version in each message's header.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd)]
-pub enum Numbers {
-    /// The numbering of versions 0 and 1.
-    #[default]
-    Early,
-    /// The FIXP and FIX numbering, from version 2 on.
-    Standard,
-    /// As `Standard`, for a client that also reads notices: from version 3 on.
-    WithNotices,
-    /// As `WithNotices`, for a client that also reads orders and money: from version 4 on.
-    WithOrders,
-}
-
-impl Numbers {
-    /// The numbering of a schema version.
-    #[must_use]
-    pub const fn of(version: u16) -> Self {
-        if version < 2 { Self::Early } else { Self::Standard }
-    }
-
-    /// What a client reads whose Establish has this version.
-    #[must_use]
-    pub const fn read_by(version: u16) -> Self {
-        match version {
-            crate::frame::FIRM_ORDERS_VERSION.. => Self::WithOrders,
-            crate::frame::NOTICES_VERSION => Self::WithNotices,
-            _ => Self::of(version),
-        }
-    }
-
-    /// The schema version written in the header of a message with this numbering.
-    #[must_use]
-    pub const fn version(self) -> u16 {
-        match self {
-            Self::Early => 1,
-            Self::Standard | Self::WithNotices | Self::WithOrders => crate::frame::WRITTEN_VERSION,
-        }
-    }
-}
-
-/// A code whose number depends on the version.
+/// A code that has a number on the wire.
 pub trait Numbered: Copy {
-    /// The code's wire value in this numbering.
-    fn number(self, numbers: Numbers) -> u8;
+    /// The code's wire value.
+    fn number(self) -> u8;
 
     /// The code with that number, if there is one.
-    fn from_number(number: u8, numbers: Numbers) -> Option<Self>;
+    fn from_number(number: u8) -> Option<Self>;
 }
 
 macro_rules! numbered {
-    ($($name:ident { $($variant:ident = $standard:literal),+ $(,)? })+) => {$(
+    ($($name:ident { $($variant:ident = $number:literal),+ $(,)? })+) => {$(
         impl Numbered for $name {
             #[inline]
-            fn number(self, numbers: Numbers) -> u8 {
-                match numbers {
-                    Numbers::Early => self.code(),
-                    Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders => {
-                        match self { $(Self::$variant => $standard),+ }
-                    }
-                }
+            fn number(self) -> u8 {
+                match self { $(Self::$variant => $number),+ }
             }
 
             #[inline]
-            fn from_number(number: u8, numbers: Numbers) -> Option<Self> {
-                match numbers {
-                    Numbers::Early => Self::from_code(number),
-                    Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders => match number {
-                        $($standard => Some(Self::$variant),)+
-                        _ => None,
-                    },
+            fn from_number(number: u8) -> Option<Self> {
+                match number {
+                    $($number => Some(Self::$variant),)+
+                    _ => None,
                 }
             }
         }
@@ -166,14 +114,11 @@ pub(crate) const CORPORATE_ACTION: u8 = 113;
 /// before version 6 get Killed.
 pub(crate) const PROTECTION: u8 = 114;
 
-/// ExecType (tag 150) of a cancelled or expired order. FIX has a separate type for expiry, which
-/// versions 0 and 1 report as Canceled.
+/// ExecType (tag 150) of a cancelled or expired order.
 #[inline]
-pub(crate) const fn exec_type_of_end(reason: CancelReason, numbers: Numbers) -> u8 {
-    match (reason, numbers) {
-        (CancelReason::Expired, Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders) => {
-            b'C'
-        }
+pub(crate) const fn exec_type_of_end(reason: CancelReason) -> u8 {
+    match reason {
+        CancelReason::Expired => b'C',
         _ => ExecType::Canceled.code(),
     }
 }
@@ -183,18 +128,15 @@ pub(crate) const fn exec_type_of_end(reason: CancelReason, numbers: Numbers) -> 
 const NOTHING_WRONG: u8 = 120;
 
 /// The wire value of OrdRejReason (tag 103) in a status report. A `detail` of 0 means no reason.
-pub(crate) const fn status_reason_number(detail: u8, numbers: Numbers) -> u8 {
-    match (detail, numbers) {
-        (0, Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders) => NOTHING_WRONG,
-        _ => detail,
-    }
+pub(crate) const fn status_reason_number(detail: u8) -> u8 {
+    if detail == 0 { NOTHING_WRONG } else { detail }
 }
 
 /// The inverse of [`status_reason_number`].
-pub(crate) const fn status_reason(number: u8, numbers: Numbers) -> Option<u8> {
-    match (number, numbers) {
-        (NOTHING_WRONG, Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders) => Some(0),
-        (0, Numbers::Standard | Numbers::WithNotices | Numbers::WithOrders) => None,
+pub(crate) const fn status_reason(number: u8) -> Option<u8> {
+    match number {
+        NOTHING_WRONG => Some(0),
+        0 => None,
         _ => Some(number),
     }
 }
@@ -204,13 +146,11 @@ mod tests {
     use super::*;
 
     fn come_back<T: Numbered + PartialEq + core::fmt::Debug>(all: &[T]) {
-        for numbers in [Numbers::Early, Numbers::Standard] {
-            for &code in all {
-                assert_eq!(T::from_number(code.number(numbers), numbers), Some(code), "{code:?}");
-            }
-            let known = (0..=u8::MAX).filter(|n| T::from_number(*n, numbers).is_some());
-            assert_eq!(known.count(), all.len(), "{numbers:?} {all:?}");
+        for &code in all {
+            assert_eq!(T::from_number(code.number()), Some(code), "{code:?}");
         }
+        let known = (0..=u8::MAX).filter(|n| T::from_number(*n).is_some());
+        assert_eq!(known.count(), all.len(), "{all:?}");
     }
 
     #[test]
@@ -221,11 +161,8 @@ mod tests {
         come_back(CancelRejectReason::ALL);
         come_back(MassActionRejectReason::ALL);
         come_back(StpInstruction::ALL);
-        for numbers in [Numbers::Early, Numbers::Standard] {
-            for detail in [0, 5] {
-                let number = status_reason_number(detail, numbers);
-                assert_eq!(status_reason(number, numbers), Some(detail));
-            }
+        for detail in [0, 5] {
+            assert_eq!(status_reason(status_reason_number(detail)), Some(detail));
         }
     }
 }

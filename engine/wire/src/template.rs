@@ -27,7 +27,6 @@ pub(crate) use shared_field_blocks::{
 
 use crate::layout::{Field, GroupLayout, TemplateLayout};
 use crate::numbers::PARTIAL_DECLINE;
-use gavel_types::Price;
 use zerocopy::little_endian::{I32, I64, U16, U32, U64};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, Unaligned};
 
@@ -39,9 +38,9 @@ impl<T: FromBytes + IntoBytes + Immutable + KnownLayout + Unaligned> Block for T
 pub(crate) trait Template: Block {
     /// SBE template id.
     const ID: u16;
-    /// Length of the block in the first version that has it.
+    /// Length of the block before it grew.
     const FIRST_BYTES: usize;
-    /// The schema version in which the block first grew.
+    /// The first schema version from 2 on in which the block grew.
     const GROWN_IN: u16;
 }
 
@@ -198,7 +197,7 @@ templates! {
         is_last: u8,
         has_gap: u8,
     };
-    100 NewOrderSingle(101, 85 before version 1) {
+    100 NewOrderSingle(101, 93 before version 4) {
         cl_ord_id: U64,
         security_id: U32,
         side: u8,
@@ -225,7 +224,7 @@ templates! {
         security_id: U32,
         side: u8,
     };
-    102 OrderCancelReplaceRequest(63, 46 before version 1) {
+    102 OrderCancelReplaceRequest(63, 55 before version 4) {
         cl_ord_id: U64,
         orig_cl_ord_id: U64,
         order_id: U64,
@@ -571,12 +570,7 @@ impl Grown for NewOrderSingle {}
 impl Grown for OrderMassActionRequest {}
 impl Grown for OrderReduceRequest {}
 impl Grown for SecurityDefinition {}
-
-impl Grown for OrderCancelReplaceRequest {
-    fn absent() -> Self {
-        Self { stop_px: Price::NULL.0.into(), ..Self::new_zeroed() }
-    }
-}
+impl Grown for OrderCancelReplaceRequest {}
 
 impl Grown for ExecutionReportRestated {
     /// Before version 2, self-trade prevention was the only reason to restate an order.

@@ -70,6 +70,20 @@ fn a_message_that_the_node_does_not_know_is_answered_and_counted() {
 }
 
 #[test]
+fn a_logon_of_schema_version_0_or_1_is_refused_and_the_operator_is_told_what_to_do() {
+    let place = NodeDir::new(&Config::default());
+    let node = place.start();
+    let establish = client_frames::establish(S, NO_HURRY_MS, 1, LastReport::default());
+    for (version, mut logon) in [(1, client_frames::negotiate(S)), (0, establish)] {
+        let mut client = Client::connect(node.address, S);
+        gavel_wire::frame::set_version(&mut logon, version);
+        client.send(&logon);
+        client.hear_the_end(TerminationCode::Unrecognized);
+    }
+    node.wait_until_said("schema version 1 is too old. Generate the client's codec again");
+}
+
+#[test]
 fn a_rejected_negotiate_or_establish_keeps_the_connection_open() {
     let place = NodeDir::new(&Config { sessions_max: 2, ..Config::default() });
     let node = place.start();

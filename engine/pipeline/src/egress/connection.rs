@@ -22,7 +22,7 @@ use crate::resend_fetch_messages::{Flow, Page};
 use alloc::boxed::Box;
 use gavel_contract::{Deadline, Egress as Port, Sent};
 use gavel_types::{ConnId, Nanos, ReportNo, SessionSlot, SessionUuid, TerminationCode};
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 use gavel_wire::server::{self, Stamps};
 
 /// Bytes of unsequenced messages that may wait on one connection. A client that provokes more
@@ -121,8 +121,7 @@ pub(super) struct Link {
     pub(super) conn: ConnId,
     pub(super) state: LinkState,
     pub(super) uuid: SessionUuid,
-    /// The schema numbering that the client uses.
-    pub(super) numbers: Numbers,
+    pub(super) reads: Reads,
     /// The client's schema version has ReceiveTime.
     pub(super) reads_receive_times: bool,
     /// The session, and the send position in its live reports.
@@ -197,7 +196,7 @@ impl Link {
             conn: ConnId(0),
             state: LinkState::Free,
             uuid: SessionUuid([0; 16]),
-            numbers: Numbers::Early,
+            reads: Reads::Reports,
             reads_receive_times: false,
             live: None,
             live_end: None,
@@ -248,7 +247,7 @@ impl Link {
         }
         let room = &mut self.control[self.control_used..];
         encode(room);
-        self.control_used += server::retell(room, self.numbers);
+        self.control_used += server::retell(room, self.reads);
         true
     }
 
@@ -343,8 +342,7 @@ impl Link {
     /// True if the reports from the cursor on must be converted to the client's schema.
     #[inline]
     fn is_retold(&self, windows: &Windows, slot: SessionSlot, cursor: &Cursor) -> bool {
-        self.numbers == Numbers::Early
-            || self.numbers != Numbers::WithOrders && windows.has_newer_from(slot, cursor.number)
+        self.reads != Reads::OrdersAndMoney && windows.has_newer_from(slot, cursor.number)
             || !self.reads_receive_times && windows.has_version_6_from(slot, cursor.number)
     }
 
@@ -600,8 +598,7 @@ mod tests {
             });
         }
         let live = Some((SLOT, cursor));
-        let numbers = Numbers::Standard;
-        let mut link = Link { state: LinkState::Open, live, numbers, ..Link::new() };
+        let mut link = Link { state: LinkState::Open, live, ..Link::new() };
         let mut port = Greedy(0);
         let mut turns = Vec::new();
         while turns.last() != Some(&Pumped::Idle) {
@@ -629,8 +626,7 @@ mod tests {
         }
         let mut gate = Gate::new(gavel_types::AckRule::Held);
         gate.as_mut().unwrap().cleared = Some((windows.next(SLOT), None));
-        let numbers = Numbers::Standard;
-        let mut link = Link { state: LinkState::Open, live, numbers, gate, ..Link::new() };
+        let mut link = Link { state: LinkState::Open, live, gate, ..Link::new() };
         let scratch = &mut [0; super::super::SCRATCH_BYTES];
         link.pump(Nanos(0), Deadline::Never, &windows, scratch, &mut Greedy(0));
         assert!(link.is_empty(&windows));

@@ -27,7 +27,6 @@ use gavel_contract::{Deadline, Egress as Port, MemberAddress};
 use gavel_link::{Counter, FlagWriter, Lease, Reader, Watermark};
 use gavel_replication::Standing;
 use gavel_types::{ConnId, Index, Nanos, NodeId, SessionUuid, Term, TerminationCode};
-use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{self, Primary, TERM_RUNS_MAX, TermRun, generation_of};
 
 /// Term runs kept: twice as many as are sent to a client, so that trimming the list is rare.
@@ -181,7 +180,6 @@ impl<P: Port> Egress<P> {
             return;
         }
         link.drop_output();
-        let primary = primary.filter(|_| link.numbers != Numbers::Early);
         let said = link.say(|out| match primary {
             None => server::terminate(uuid, code, out),
             Some(primary) if was_served => {

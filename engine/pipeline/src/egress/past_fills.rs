@@ -40,7 +40,7 @@ impl<P: Port> Egress<P> {
             until: ReportNo(0),
             begun: self.begun[slot.0 as usize],
             released,
-            numbers: link.numbers,
+            reads: link.reads,
             reads_receive_times: link.reads_receive_times,
             stamps,
             page,

@@ -34,11 +34,11 @@ impl<P: Port> Egress<P> {
 
     fn answer(&mut self, request: ToEgress, now: Nanos) {
         match request {
-            ToEgress::Reads { conn, numbers, takes_memory } => {
+            ToEgress::Reads { conn, reads, takes_memory } => {
                 let Some(at) = self.open(conn) else { return };
                 let link = &mut self.conns[at as usize];
                 assert!(link.live.is_none(), "a flow is read in one way");
-                link.numbers = numbers;
+                link.reads = reads;
                 link.takes_memory = takes_memory;
             }
             ToEgress::Requires { conn, rule } => {

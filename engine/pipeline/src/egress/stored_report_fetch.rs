@@ -190,7 +190,7 @@ impl<P: Port> Egress<P> {
             until: want.until,
             begun: self.begun[want.slot.0 as usize],
             released,
-            numbers: link.numbers,
+            reads: link.reads,
             reads_receive_times: link.reads_receive_times,
             stamps,
             page,

@@ -21,7 +21,7 @@ use gavel_types::{
 };
 use gavel_wire::client::RetransmitRequest;
 use gavel_wire::frame::split_server;
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 use gavel_wire::server::{ServerMessage, decode};
 use std::assert_matches;
 use std::sync::{Arc, Mutex};
@@ -153,22 +153,17 @@ impl Bench {
         Stamp { index: Index(self.index), term: Term(1), time: Nanos(self.index) }
     }
 
-    /// Every other client was generated from an older schema.
-    fn numbers(session: u64) -> Numbers {
-        if session.is_multiple_of(2) { Numbers::Standard } else { Numbers::Early }
-    }
-
     fn establish(&mut self, session: u64) {
-        self.establish_with(session, Self::numbers(session));
+        self.establish_with(session, Reads::Reports);
     }
 
-    fn establish_with(&mut self, session: u64, numbers: Numbers) {
-        self.establish_reading(session, numbers, false);
+    fn establish_with(&mut self, session: u64, reads: Reads) {
+        self.establish_reading(session, reads, false);
     }
 
-    fn establish_reading(&mut self, session: u64, numbers: Numbers, receive_times: bool) {
+    fn establish_reading(&mut self, session: u64, reads: Reads, receive_times: bool) {
         let conn = conn_of(session);
-        self.requests.push(ToEgress::Reads { conn, numbers, takes_memory: false });
+        self.requests.push(ToEgress::Reads { conn, reads, takes_memory: false });
         let body = EstablishmentAccepted {
             uuid: uuid(session),
             conn: conn_of(session),
@@ -269,7 +264,7 @@ impl Bench {
         let mut got = Vec::new();
         while let Some(frame) = split_server(rest).expect("frames are whole") {
             rest = &rest[frame.whole_bytes..];
-            assert_eq!(frame.version, Self::numbers(session).version(), "in the client's numbers");
+            assert_eq!(frame.version, gavel_wire::frame::WRITTEN_VERSION);
             got.push(match decode(&frame).expect("every frame has a meaning") {
                 ServerMessage::Sequenced(sequenced) => {
                     Got::Report { number: sequenced.number.0, resent: sequenced.poss_resend }
@@ -670,9 +665,9 @@ fn halt() -> InstrumentNotice {
 
 #[test]
 fn a_live_definition_has_the_length_of_its_clients_version() {
-    for (numbers, expected) in [(Numbers::WithNotices, (3, 152)), (Numbers::WithOrders, (4, 542))] {
+    for (reads, expected) in [(Reads::Notices, (3, 152)), (Reads::OrdersAndMoney, (4, 542))] {
         let mut bench = Bench::new(&small());
-        bench.establish_with(0, numbers);
+        bench.establish_with(0, reads);
         bench.settle();
         bench.got(0);
         let product =

@@ -41,7 +41,7 @@ use gavel_contract::NEVER;
 use gavel_types::{ConnId, Nanos, TerminationCode};
 use gavel_wire::acceptor::{Acceptor, Close, Limits};
 use gavel_wire::frame::EXACT_CODES_VERSION;
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 
 /// Where a connection is in its life cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,7 +103,7 @@ pub(super) struct Conn {
     pub(super) version: u16,
     pub(super) asked_rule: AskedRule,
     /// The fields of the last [`ToEgress::Reads`](crate::ToEgress::Reads).
-    pub(super) reads: (Numbers, bool),
+    pub(super) reads: (Reads, bool),
     /// A request for which the authenticator's ring has had no room yet.
     pub(super) question: Option<ToAuthenticator>,
     pub(super) challenge: Challenge,

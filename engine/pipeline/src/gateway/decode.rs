@@ -3,11 +3,11 @@
 //! Not here: session rules (the acceptor).
 
 use super::{Conn, Gateway, Handler};
-use crate::connection_events::ToEgress;
+use crate::connection_events::{ToAuthenticator, ToEgress};
 use gavel_contract::Ingress;
 use gavel_wire::client::{self, ClientMessage};
 use gavel_wire::frame::{FIRM_ORDERS_VERSION, FIRM_QUERIES_VERSION, Frame, MEMORY_VERSION};
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 
 /// The messages that a session may send. Each set includes the ones before it.
 ///
@@ -78,6 +78,11 @@ impl<P: Ingress> Gateway<P> {
 impl<P: Ingress> Handler<P> {
     /// Decodes a frame; None if it is invalid.
     pub(super) fn decode(&mut self, conn: &mut Conn, frame: &Frame<'_>) -> Option<ClientMessage> {
+        if frame.is_early() && !conn.has_session() {
+            let address = self.port.origin(conn.id()).address;
+            self.tell_operator(ToAuthenticator::OldSchema(address, frame.version));
+            return None;
+        }
         let message = client::decode(frame).ok()?;
         let is_logon = matches!(message, ClientMessage::Negotiate(_) | ClientMessage::Establish(_));
         if is_logon && !conn.has_session() {
@@ -91,13 +96,10 @@ impl<P: Ingress> Handler<P> {
         {
             return client::refuse_newer(frame.template, &message);
         }
-        Some(match frame.numbers() {
-            // Older clients expect the machine, not the gateway, to reject a malformed message.
-            Numbers::Early => message,
-            _ if conn.messages >= MessageSet::FirmQueries => {
-                client::check_form_with_protection(message)
-            }
-            _ => client::check_form(message),
+        Some(if conn.messages >= MessageSet::FirmQueries {
+            client::check_form_with_protection(message)
+        } else {
+            client::check_form(message)
         })
     }
 
@@ -105,16 +107,16 @@ impl<P: Ingress> Handler<P> {
     fn set_version(&mut self, conn: &mut Conn, version: u16) {
         conn.version = version;
         conn.acceptor.set_version(version);
-        let numbers = Numbers::read_by(version);
+        let reads = Reads::of(version);
         let takes_memory = match conn.asked_rule {
             AskedRule::Nothing => version == MEMORY_VERSION,
             AskedRule::Memory => version >= MEMORY_VERSION,
             AskedRule::Disk => false,
         };
-        if (numbers, takes_memory) != conn.reads {
+        if (reads, takes_memory) != conn.reads {
             // This message takes a second ring slot.
-            conn.reads = (numbers, takes_memory);
-            self.links.requests.push(ToEgress::Reads { conn: conn.id(), numbers, takes_memory });
+            conn.reads = (reads, takes_memory);
+            self.links.requests.push(ToEgress::Reads { conn: conn.id(), reads, takes_memory });
         }
     }
 

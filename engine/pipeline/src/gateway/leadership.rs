@@ -28,7 +28,6 @@ use gavel_link::Reader;
 use gavel_replication::Standing;
 use gavel_types::{DisconnectCause, Nanos, NodeId, Term, TerminationCode};
 use gavel_wire::acceptor::Close;
-use gavel_wire::numbers::Numbers;
 
 /// How long a client is kept waiting for a redirect after the leader became unknown (ns).
 const REDIRECT_WAIT_NS: u64 = 20_000_000;
@@ -125,7 +124,7 @@ impl<P: Ingress> Handler<P> {
     #[cold]
     pub(super) fn dismiss(&mut self, conn: &mut Conn, close: Close, now: Nanos) {
         // A connection that is closing for another reason gets that reason, not a redirect.
-        let is_redirected = close == NOT_LEADING && conn.reads.0 != Numbers::Early;
+        let is_redirected = close == NOT_LEADING;
         let leader = self.leader_state.leader.filter(|_| is_redirected);
         let may_learn_leader = leader.is_none() && now < self.leader_state.redirect_until;
         if is_redirected && may_learn_leader && !self.is_stopping {

@@ -7,7 +7,7 @@ use crate::testing::{LogRig, Tally, negotiate, order, plan, uuid};
 use gavel_contract::{FileName, Machine as _, SegmentNo, StoreFaultKind};
 use gavel_journal::simulated_disk::Random;
 use gavel_types::{ConnId, ReportNo, SessionSlot, Term};
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 use gavel_wire::server::Stamps;
 use std::assert_matches;
 
@@ -86,7 +86,7 @@ fn fetch_all(rig: &mut LogRig, slot: u32) -> Result<usize, ReportNo> {
             until: end,
             begun: Index(0),
             released,
-            numbers: Numbers::Standard,
+            reads: Reads::Reports,
             reads_receive_times: false,
             stamps,
             page: page.take().unwrap(),
@@ -419,7 +419,7 @@ fn a_fetch_ahead_of_the_shadow_waits_until_it_has_caught_up() {
         until: end,
         begun: Index(0),
         released,
-        numbers: Numbers::Standard,
+        reads: Reads::Reports,
         reads_receive_times: false,
         stamps: Stamps::alone(Term(1), Index(9)),
         page: Page::new(),

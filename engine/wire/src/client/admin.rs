@@ -4,7 +4,7 @@
 use super::Application;
 use super::decode::{Refusal, application_block, incorrect, name, price, quantity, stp, symbol};
 use crate::frame::{Frame, put};
-use crate::numbers::{Numbered, Numbers};
+use crate::numbers::Numbered;
 use crate::template::{self as wire, Template};
 use gavel_types::{
     BandAction, BusinessRejectReason, DefineSymbol, Kill, KillAction, KillScope, Price, Qty,
@@ -34,7 +34,7 @@ fn define_symbol(frame: &Frame<'_>) -> Result<DefineSymbol, Refusal> {
         protection: price(block.market_protection.get(), 20043)?,
         symbol: symbol(block.security_id.get())?,
         qty_scale: block.qty_scale,
-        stp: stp(block.smp_instruction, frame.numbers())?,
+        stp: stp(block.smp_instruction)?,
         reserved: [0; 2],
     })
 }
@@ -105,7 +105,7 @@ pub fn encode_define_symbol(request: &DefineSymbol, out: &mut [u8]) -> usize {
         max_trade_vol: request.qty_max.0.into(),
         market_protection: request.protection.0.into(),
         qty_scale: request.qty_scale,
-        smp_instruction: request.stp.number(Numbers::Standard),
+        smp_instruction: request.stp.number(),
     };
     put(&block, out)
 }

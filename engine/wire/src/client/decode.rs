@@ -7,7 +7,7 @@ use super::{
 use super::{admin, order_validation};
 use crate::acceptor::COD_TYPE_MAX;
 use crate::frame::{BlockFault, Frame, PRODUCTS_VERSION};
-use crate::numbers::{Numbered, Numbers};
+use crate::numbers::Numbered;
 use crate::template::{self as wire, APPLICATION_FIRST, Template, WireCredentials};
 use gavel_types::limits::MD_DEPTH_MAX;
 use gavel_types::{
@@ -84,7 +84,7 @@ fn credentials(wire: &WireCredentials) -> Credentials {
 
 fn negotiate(frame: &Frame<'_>) -> Result<ClientMessage, DecodeFault> {
     let block: &wire::Negotiate = session_block(frame)?;
-    let client_flow = FlowType::from_number(block.client_flow, frame.numbers())
+    let client_flow = FlowType::from_number(block.client_flow)
         .ok_or(DecodeFault::Value { template: frame.template, field: "ClientFlow" })?;
     Ok(ClientMessage::Negotiate(Negotiate {
         uuid: SessionUuid(block.session_id),
@@ -227,8 +227,8 @@ pub(super) fn absent(is_there: bool, tag: u32) -> Result<(), Refusal> {
 }
 
 #[inline(always)]
-pub(super) fn stp(number: u8, numbers: Numbers) -> Result<StpInstruction, Refusal> {
-    StpInstruction::from_number(number, numbers).ok_or(incorrect(2964))
+pub(super) fn stp(number: u8) -> Result<StpInstruction, Refusal> {
+    StpInstruction::from_number(number).ok_or(incorrect(2964))
 }
 
 /// The field id of SecurityMark.
@@ -259,7 +259,7 @@ fn prices(ord_type: OrdType, limit: i64, stop_px: i64) -> Result<(Price, Price),
 
 #[inline(always)]
 fn new_order(frame: &Frame<'_>) -> Result<NewOrder, Refusal> {
-    let block: wire::NewOrderSingle = frame.view_marked().map_err(size_refusal)?;
+    let block: wire::NewOrderSingle = frame.view_grown().map_err(size_refusal)?;
     let ord_type = OrdType::from_code(block.ord_type).ok_or(if block.ord_type == 0 {
         missing(40)
     } else {
@@ -280,7 +280,7 @@ fn new_order(frame: &Frame<'_>) -> Result<NewOrder, Refusal> {
         side: side(block.side)?,
         ord_type,
         time_in_force: time_in_force(block.time_in_force)?,
-        stp: stp(block.smp_instruction, frame.numbers())?,
+        stp: stp(block.smp_instruction)?,
         exec_inst: block.exec_inst,
         reserved: [0; 3],
         budget: block.cash_order_qty.get(),
@@ -313,7 +313,7 @@ fn cancel(frame: &Frame<'_>) -> Result<CancelOrder, Refusal> {
 
 #[inline(always)]
 fn replace(frame: &Frame<'_>) -> Result<ReplaceOrder, Refusal> {
-    let block: wire::OrderCancelReplaceRequest = frame.view_marked().map_err(size_refusal)?;
+    let block: wire::OrderCancelReplaceRequest = frame.view_grown().map_err(size_refusal)?;
     let (orig_cl_ord_id, order_id) = target(block.orig_cl_ord_id.get(), block.order_id.get())?;
     let stop_px = match Price(block.stop_px.get()) {
         Price::NULL => Price(0),

@@ -6,7 +6,7 @@ use super::admin::{
 };
 use super::{Application, Credentials, Establish, Negotiate, RetransmitRequest};
 use crate::frame::{NOTICES_VERSION, PRODUCTS_VERSION, put, put_as, put_marked};
-use crate::numbers::{Numbered, Numbers};
+use crate::numbers::Numbered;
 use crate::template::{self as wire, WireCredentials};
 use gavel_types::{
     CancelOrder, MarketDataQuery, MassAction, Nanos, NewOrder, OrderStatusQuery, Price,
@@ -21,7 +21,7 @@ pub fn encode_negotiate(message: &Negotiate, out: &mut [u8]) -> usize {
     let block = wire::Negotiate {
         session_id: message.uuid.0,
         timestamp: message.timestamp.0.into(),
-        client_flow: message.client_flow.number(Numbers::Standard),
+        client_flow: message.client_flow.number(),
         credentials: credentials(&message.credentials),
     };
     put_as(NOTICES_VERSION, &block, out)
@@ -87,7 +87,7 @@ pub fn encode_new_order(order: &NewOrder, transact_time: Nanos, out: &mut [u8]) 
         expire_time: order.expire_time.0.into(),
         smp_id: order.stp_id.into(),
         account: order.account.0.into(),
-        smp_instruction: order.stp.number(Numbers::Standard),
+        smp_instruction: order.stp.number(),
         transact_time: transact_time.0.into(),
         cash_order_qty: order.budget.into(),
         security_mark: order.mark().value().into(),

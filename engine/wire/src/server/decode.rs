@@ -116,8 +116,8 @@ pub(super) fn known<T>(
 fn negotiation_answer<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, DecodeFault> {
     if frame.template == wire::NegotiationResponse::ID {
         let block: &wire::NegotiationResponse = view(frame)?;
-        let recoverable = FlowType::from_number(block.server_flow, frame.numbers())
-            .filter(|flow| *flow == FlowType::Recoverable);
+        let recoverable =
+            FlowType::from_number(block.server_flow).filter(|flow| *flow == FlowType::Recoverable);
         known(recoverable, frame, "ServerFlow")?;
         let timestamp = Nanos(block.request_timestamp.get());
         return Ok(ServerMessage::NegotiationResponse {
@@ -129,11 +129,7 @@ fn negotiation_answer<'a>(frame: &Frame<'a>) -> Result<ServerMessage<'a>, Decode
     Ok(ServerMessage::NegotiationReject {
         uuid: SessionUuid(block.session_id),
         timestamp: Nanos(block.request_timestamp.get()),
-        code: known(
-            NegotiationRejectCode::from_number(block.code, frame.numbers()),
-            frame,
-            "Code",
-        )?,
+        code: known(NegotiationRejectCode::from_number(block.code), frame, "Code")?,
     })
 }
 
@@ -382,10 +378,12 @@ fn canceled<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
         crate::numbers::PROTECTION if is_newest => {
             (Some(CancelReason::Killed), ExecCanceled::PROTECTION)
         }
-        number => (CancelReason::from_number(number, frame.numbers()), 0),
+        number if frame.is_early() => (CancelReason::from_code(number), 0),
+        number => (CancelReason::from_number(number), 0),
     };
     let reason = known(reason, frame, "ExecRestatementReason")?;
-    let exec_type = exec_type_of_end(reason, frame.numbers());
+    let exec_type =
+        if frame.is_early() { ExecType::Canceled.code() } else { exec_type_of_end(reason) };
     let (mut order, exec_id) = order_of(frame, &block.order, exec_type, reason.code())?;
     let request_cl_ord_id = order.cl_ord_id;
     order.cl_ord_id = ClOrdId(block.orig_cl_ord_id.get());
@@ -397,7 +395,10 @@ fn cancel_reject<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
     let block: &wire::CancelRejectBlock = view_answer(frame)?;
     let response_to = block.cxl_rej_response_to;
     known(matches!(response_to, b'1' | b'2').then_some(()), frame, "CxlRejResponseTo")?;
-    let reason = CancelRejectReason::from_number(block.cxl_rej_reason, frame.numbers());
+    let reason = match block.cxl_rej_reason {
+        number if frame.is_early() => CancelRejectReason::from_code(number),
+        number => CancelRejectReason::from_number(number),
+    };
     let body = CancelReject {
         cl_ord_id: ClOrdId(block.cl_ord_id.get()),
         orig_cl_ord_id: ClOrdId(block.orig_cl_ord_id.get()),
@@ -430,7 +431,10 @@ fn mass_action<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
     let scope = MassActionScope::from_code(block.mass_action_scope);
     let response = MassActionResponse::from_code(block.mass_action_response);
     let reject_reason = block.mass_action_reject_reason;
-    let reject_reason = MassActionRejectReason::from_number(reject_reason, frame.numbers());
+    let reject_reason = match reject_reason {
+        number if frame.is_early() => MassActionRejectReason::from_code(number),
+        number => MassActionRejectReason::from_number(number),
+    };
     let side = (block.side == 0 || Side::from_code(block.side).is_some()).then_some(block.side);
     let body = MassActionReport {
         cl_ord_id: ClOrdId(block.cl_ord_id.get()),
@@ -450,8 +454,12 @@ fn mass_action<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
 
 fn status<'a>(frame: &Frame<'a>) -> Result<Parsed<'a>, DecodeFault> {
     let block: &wire::ExecutionReportStatus = view(frame)?;
-    let reason = status_reason(block.ord_rej_reason, frame.numbers())
-        .filter(|reason| *reason == 0 || *reason == OrderRejectReason::UnknownOrder.code());
+    let reason = match block.ord_rej_reason {
+        number if frame.is_early() => Some(number),
+        number => status_reason(number),
+    };
+    let reason =
+        reason.filter(|reason| *reason == 0 || *reason == OrderRejectReason::UnknownOrder.code());
     let reason = known(reason, frame, "OrdRejReason")?;
     let (order, exec_id) = order_state(frame, &block.order, ExecType::OrderStatus, reason)?;
     // A status report is not an execution, so its ExecID must be 0.

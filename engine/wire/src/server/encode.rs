@@ -6,7 +6,7 @@ mod receive_time_reports;
 use super::{Envelope, Primary, Stamps, TERM_RUNS_MAX, TermRun, ledger, notice, receive_time};
 use crate::client::template_of;
 use crate::frame::{PREAMBLE_BYTES, block_prefix_mut, put, put_with_groups};
-use crate::numbers::{Numbered, Numbers, PARTIAL_DECLINE, status_reason_number};
+use crate::numbers::{Numbered, PARTIAL_DECLINE, status_reason_number};
 use crate::template::{
     self as wire, Common, GroupSize, MdEntry, OrderBlock, Template, TermRunEntry, WirePrimary,
 };
@@ -90,7 +90,7 @@ fn encode_any(parts: &[Report], common: Common, out: &mut [u8]) -> usize {
             &wire::ExecutionReportStatus {
                 common,
                 order: order_block(&body.order, ExecId(0), ExecType::OrderStatus),
-                ord_rej_reason: status_reason_number(body.order.detail, Numbers::Standard),
+                ord_rej_reason: status_reason_number(body.order.detail),
             },
             out,
         ),
@@ -221,7 +221,7 @@ fn mass_action(common: Common, body: &MassActionReport, out: &mut [u8]) -> usize
         mass_action_type: body.action.code(),
         mass_action_scope: body.scope.code(),
         mass_action_response: body.response.code(),
-        mass_action_reject_reason: body.reject_reason.number(Numbers::Standard),
+        mass_action_reject_reason: body.reject_reason.number(),
         side: body.side,
     };
     put(&block, out)
@@ -306,7 +306,7 @@ pub fn negotiation_response(body: &NegotiationAccepted, out: &mut [u8]) -> usize
     let block = wire::NegotiationResponse {
         session_id: body.uuid.0,
         request_timestamp: body.timestamp.0.into(),
-        server_flow: FlowType::Recoverable.number(Numbers::Standard),
+        server_flow: FlowType::Recoverable.number(),
     };
     put(&block, out)
 }
@@ -315,7 +315,7 @@ pub fn negotiation_reject(body: &NegotiationRefused, out: &mut [u8]) -> usize {
     let block = wire::NegotiationReject {
         session_id: body.uuid.0,
         request_timestamp: body.timestamp.0.into(),
-        code: body.code.number(Numbers::Standard),
+        code: body.code.number(),
     };
     put(&block, out)
 }

@@ -10,6 +10,7 @@
 //! fields.
 
 mod decode;
+mod early_reports;
 mod encode;
 mod firm_queries;
 mod ledger;
@@ -30,7 +31,7 @@ pub use firm_queries::{FILL_FRAME_BYTES, fills_end, past_fill};
 pub use ledger::decode_settlement;
 pub use notice::{NoticeBody, TRADE_CANCEL, decode_notice, decode_product, is_notice};
 pub use receive_time::{Copied, copy_without_receive_times, decode_receive_time};
-pub use schema_conversion::{RETOLD_GROWTH_MAX, retell, retell_with_receive_time};
+pub use schema_conversion::{RETOLD_GROWTH_MAX, Reads, retell, retell_with_receive_time};
 
 use crate::frame::PREAMBLE_BYTES;
 use crate::template::{self as wire, GroupSize, MdEntry, TermRunEntry};

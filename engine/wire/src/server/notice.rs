@@ -15,7 +15,7 @@ use crate::frame::{
     FIRM_ORDERS_VERSION, Frame, NOTICES_VERSION, PRODUCTS_VERSION, RECEIVE_TIME_VERSION,
     block_prefix_mut, put_as, set_version,
 };
-use crate::numbers::{Numbered, Numbers};
+use crate::numbers::Numbered;
 use crate::template::{self as wire, Common, Template, TickRule};
 use gavel_types::{
     Account, Balance, BalancesEnd, BusinessReject, BusinessRejectReason, ClOrdId, Contract,
@@ -144,7 +144,7 @@ fn definition(frame: &Frame<'_>) -> Result<(wire::SecurityDefinition, Product), 
 
 fn instrument(frame: &Frame<'_>) -> Result<InstrumentNotice, DecodeFault> {
     let (block, _) = definition(frame)?;
-    let stp = StpInstruction::from_number(block.smp_instruction, Numbers::Standard);
+    let stp = StpInstruction::from_number(block.smp_instruction);
     let phase = TradingPhase::from_code(block.security_trading_status);
     Ok(InstrumentNotice {
         tick: Price(block.tick_increment.get()),
@@ -157,11 +157,7 @@ fn instrument(frame: &Frame<'_>) -> Result<InstrumentNotice, DecodeFault> {
         qty_scale: block.qty_scale,
         stp: known(stp, frame, "SMPInstruction")?,
         phase: known(phase, frame, "SecurityTradingStatus")?,
-        listing: known(
-            Listing::from_number(block.security_status, Numbers::Standard),
-            frame,
-            "SecurityStatus",
-        )?,
+        listing: known(Listing::from_number(block.security_status), frame, "SecurityStatus")?,
         name: Name(block.symbol),
     })
 }
@@ -188,7 +184,7 @@ fn bust(
 
 fn open_order(frame: &Frame<'_>) -> Result<OpenOrder, DecodeFault> {
     let block: &wire::OpenOrder = view(frame)?;
-    let stp = StpInstruction::from_number(block.smp_instruction, Numbers::Standard);
+    let stp = StpInstruction::from_number(block.smp_instruction);
     Ok(OpenOrder {
         session: SessionUuid(block.session_id),
         order_id: OrderId(block.order_id.get()),
@@ -247,9 +243,9 @@ pub(super) fn encode(common: Common, parts: &[Report], out: &mut [u8]) -> usize 
                 max_trade_vol: it.qty_max.0.into(),
                 market_protection: it.protection.0.into(),
                 qty_scale: it.qty_scale,
-                smp_instruction: it.stp.number(Numbers::Standard),
+                smp_instruction: it.stp.number(),
                 security_trading_status: it.phase.code(),
-                security_status: it.listing.number(Numbers::Standard),
+                security_status: it.listing.number(),
                 contract: contract.into(),
                 funding: contract.funding.into(),
             };
@@ -336,7 +332,7 @@ fn open_order_block(common: Common, order: &OpenOrder) -> wire::OpenOrder {
         side: order.side.code(),
         time_in_force: order.time_in_force.code(),
         exec_inst: order.exec_inst,
-        smp_instruction: order.stp.number(Numbers::Standard),
+        smp_instruction: order.stp.number(),
         qty_scale: order.qty_scale,
     }
 }

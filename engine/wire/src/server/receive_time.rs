@@ -8,7 +8,7 @@
 
 use crate::client::DecodeFault;
 use crate::frame::{Frame, PREAMBLE_BYTES, Preamble, RECEIVE_TIME_VERSION, WRITTEN_VERSION};
-use crate::numbers::{CORPORATE_ACTION, INSUFFICIENT_FUNDS, Numbered, Numbers, PROTECTION};
+use crate::numbers::{CORPORATE_ACTION, INSUFFICIENT_FUNDS, Numbered, PROTECTION};
 use crate::template::{self as wire, Block, Template};
 use core::mem::offset_of;
 use gavel_types::{CancelReason, Nanos};
@@ -81,10 +81,8 @@ fn replace_new_codes(template: u16, frame: &mut [u8]) {
         wire::ExecutionReportCanceled::ID => {
             let number = &mut frame[PREAMBLE_BYTES + REASON_AT];
             match *number {
-                INSUFFICIENT_FUNDS => *number = CancelReason::PriceBand.number(Numbers::Standard),
-                CORPORATE_ACTION | PROTECTION => {
-                    *number = CancelReason::Killed.number(Numbers::Standard)
-                }
+                INSUFFICIENT_FUNDS => *number = CancelReason::PriceBand.number(),
+                CORPORATE_ACTION | PROTECTION => *number = CancelReason::Killed.number(),
                 _ => {}
             }
         }

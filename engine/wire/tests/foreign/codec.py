@@ -24,8 +24,6 @@ PREAMBLE_BYTES = SOFH.size + 8
 with SCHEMA_PATH.open() as file:
     SCHEMA = sbe.Schema.parse(file)
 VERSION = int(SCHEMA.version)
-# Frames sent to a version 0 client carry version 1 in their header.
-VERSION_MAX = max(VERSION, 1)
 BY_NAME = {message.name: message for message in SCHEMA.messages.values()}
 
 
@@ -76,14 +74,9 @@ def _unpack(field, value):
     return raw.rstrip(b"\0").decode() if field.type.name.startswith("Text") else raw
 
 
-def has(name, field=None, value=None):
-    """Whether the schema has a message, a field in it, and a value of that field."""
-    found = [f for f in BY_NAME[name].fields if f.name == field] if name in BY_NAME else []
-    if field is None:
-        return name in BY_NAME
-    if not found or value is None:
-        return bool(found)
-    return value in [valid.name for valid in found[0].type.valid_values]
+def has(name, field):
+    """Whether the schema's message has this field."""
+    return any(it.name == field for it in BY_NAME[name].fields)
 
 
 def encode(name, fields):
@@ -105,7 +98,7 @@ def decode(frame):
     header = SCHEMA.decode_header(frame[SOFH.size :])
     if header["schemaId"] != int(SCHEMA.id) or header["templateId"] not in SCHEMA.messages:
         raise Garbage(f"no message of this schema: {header}")
-    if header["version"] > VERSION_MAX:
+    if header["version"] > VERSION:
         raise Garbage(f"a message of a version that this client does not speak: {header}")
     message = SCHEMA.messages[header["templateId"]]
     value = SCHEMA.decode(frame[SOFH.size :]).value

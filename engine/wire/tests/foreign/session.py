@@ -148,10 +148,7 @@ def enter(node, cl_ord_id, side, options, **other):
         "CashOrderQty": None,
         **other,
     }
-    if not codec.has("NewOrderSingle", "SMPInstruction", "Default"):
-        fields["SMPInstruction"] = "Off"
-    known = {k: v for k, v in fields.items() if codec.has("NewOrderSingle", k)}
-    node.send("NewOrderSingle", **known)
+    node.send("NewOrderSingle", **fields)
 
 
 def order(node, cl_ord_id, side, options, **other):
@@ -230,27 +227,21 @@ def reject(node, options):
 
 def expire(node, options):
     """An order that expires at its ExpireTime."""
-    if not codec.has("NewOrderSingle", "TimeInForce", "Gtd"):
-        return
     soon = time.time_ns() + 300_000_000
     order(node, 6, "Buy", options, TimeInForce="Gtd", ExpireTime=soon)
     report = node.expect("ExecutionReportCanceled")
     need(report["OrdStatus"] == "Expired", "it is expired", report)
     need(report["ExecRestatementReason"] == "Expired", "it says why", report)
-    exec_type = "Expired" if codec.VERSION >= 2 else "Canceled"
-    need(report["ExecType"] == exec_type, "as this version calls it", report)
+    need(report["ExecType"] == "Expired", "it is no cancel", report)
 
 
 def restate(node, options):
     """A sell that would trade with the session's own buy: both become smaller."""
-    if not codec.has("NewOrderSingle", "SMPInstruction", "Decrement"):
-        return
     order(node, 7, "Buy", options)
     order(node, 8, "Sell", options, OrderQty=options.qty - 1, SMPInstruction="Decrement")
     report = node.expect("ExecutionReportRestated")
     need(report["ClOrdID"] == 7 and report["LeavesQty"] == 1, "one is left", report)
-    reason = report.get("ExecRestatementReason", "PartialDecline")
-    need(reason == "PartialDecline", "it says why, if this version can", report)
+    need(report["ExecRestatementReason"] == "PartialDecline", "it says why", report)
     report = node.expect("ExecutionReportCanceled")
     need(report["ExecRestatementReason"] == "SelfTrade", "nothing is left", report)
     node.send(
@@ -299,8 +290,6 @@ def lose_and_resume(observer, options):
 
 def steer(node, options):
     """Sends a SecurityStatusRequest that leaves the instrument trading."""
-    if not codec.has("SecurityStatusRequest"):
-        return
     node.send(
         "SecurityStatusRequest",
         SecurityStatusReqID=5,

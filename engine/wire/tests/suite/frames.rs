@@ -1,10 +1,7 @@
 //! Frames that are split anywhere, concatenated or corrupted; blocks shorter and longer than ours.
 
 use crate::samples;
-use gavel_types::{
-    BusinessRejectReason, Name, NewOrder, Price, RejectedMessage, ReplaceOrder, Transfer,
-    TransferKind,
-};
+use gavel_types::{BusinessRejectReason, Name, Price, RejectedMessage, Transfer, TransferKind};
 use gavel_wire::client::{self, Application, ClientMessage, DecodeFault};
 use gavel_wire::frame::{
     Frame, FrameFault, MAX_CLIENT_FRAME_BYTES, PREAMBLE_BYTES, SCHEMA_VERSION,
@@ -219,17 +216,16 @@ fn a_block_that_is_too_short_is_refused_whatever_the_version() {
     }
 }
 
-/// A version 0 sender's block must have the template's original length, not its current one.
+/// A version 2 sender's block must have the template's original length, not its current one.
 #[test]
-fn a_block_of_version_0_has_the_length_of_version_0() {
+fn a_block_of_version_2_has_the_length_of_version_2() {
     use BusinessRejectReason::{ConditionallyRequiredFieldMissing as Missing, Other};
     for (name, message) in samples::client_messages() {
         let frame = samples::client_frame(&message, samples::NOTE_TIME).unwrap();
         let template = u16::from_le_bytes([frame[8], frame[9]]);
         let layout = TEMPLATES.iter().find(|layout| layout.id == template).unwrap();
         for block_bytes in 0..layout.block_bytes + 3 {
-            let outcome =
-                decode_client(&resized(&samples::early_client_frame(&frame, 0), block_bytes, 0));
+            let outcome = decode_client(&resized(&frame, block_bytes, 2));
             let is_application = template >= 100;
             let short = match block_bytes.cmp(&layout.first_bytes) {
                 std::cmp::Ordering::Less => Some(Missing),
@@ -245,23 +241,6 @@ fn a_block_of_version_0_has_the_length_of_version_0() {
             }
         }
     }
-}
-
-#[test]
-fn fields_that_version_0_lacks_get_defaults() {
-    let order = Application::NewOrder(samples::budget_order());
-    let frame = samples::client_frame(&ClientMessage::Application(order), samples::NOTE_TIME);
-    let older = resized(&samples::early_client_frame(&frame.unwrap(), 0), 85, 0);
-    let expected = NewOrder { budget: 0, ..samples::budget_order() };
-    let expected = ClientMessage::Application(Application::NewOrder(expected));
-    assert_eq!(decode_client(&older), Ok(expected));
-
-    let replace = Application::Replace(samples::replace_of_stop());
-    let frame = samples::client_frame(&ClientMessage::Application(replace), samples::NOTE_TIME);
-    let older = resized(&frame.unwrap(), 46, 0);
-    let expected = ReplaceOrder { exec_inst: 0, stop_px: Price(0), ..samples::replace_of_stop() };
-    let expected = ClientMessage::Application(Application::Replace(expected));
-    assert_eq!(decode_client(&older), Ok(expected));
 }
 
 #[test]

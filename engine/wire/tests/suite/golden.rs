@@ -6,16 +6,15 @@
 
 use crate::samples;
 use gavel_types::{
-    AckRule, CancelReason, ExecCanceled, Index, InstrumentNotice, Nanos, Price, Product, Report,
-    SessionSlot, TICK_ROWS_MAX, Term, TickRow, TickTable,
+    AckRule, CancelReason, ExecCanceled, InstrumentNotice, Nanos, Price, Product, Report,
+    SessionSlot, TICK_ROWS_MAX, TickRow, TickTable,
 };
 use gavel_wire::client::encode_ack_rule_request;
 use gavel_wire::frame::split_server;
-use gavel_wire::numbers::Numbers;
 use gavel_wire::server::{
-    MAX_SERVER_FRAME_BYTES, NoticeBody, RETOLD_GROWTH_MAX, SequencedBody, ServerMessage, Stamps,
+    MAX_SERVER_FRAME_BYTES, NoticeBody, RETOLD_GROWTH_MAX, Reads, SequencedBody, ServerMessage,
     copy_without_receive_times, decode_notice, decode_product, decode_receive_time,
-    decode_settlement, encode_report, restamp, retell, retell_with_receive_time,
+    decode_settlement, encode_report, retell, retell_with_receive_time,
 };
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -105,73 +104,52 @@ fn bytes_of(version: u8, name: &str) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// Frames that older versions sent or stored still decode the same. Their files are never
-/// rewritten.
+fn retold(frame: &[u8], reads: Reads) -> Vec<u8> {
+    let mut bytes = frame.to_vec();
+    bytes.resize(frame.len() + RETOLD_GROWTH_MAX, 0xC3);
+    let length = retell(&mut bytes, reads);
+    bytes.truncate(length);
+    bytes
+}
+
+/// The files of these versions are never rewritten.
 #[test]
-fn frames_of_older_versions_decode_to_the_same_messages() {
+fn reports_that_were_stored_in_versions_0_and_1_decode_and_convert_to_todays_bytes() {
     for version in [0, 1] {
         let mut files = 0;
-        for (name, message) in samples::client_messages() {
-            let Some(bytes) = bytes_of(version, name) else { continue };
-            files += 1;
-            assert_eq!(samples::decode_client(&bytes), message, "{name}");
-        }
         for (name, frame) in samples::server_frames() {
-            let Some(bytes) = bytes_of(version, name) else { continue };
+            let Some(stored) = bytes_of(version, name) else { continue };
             files += 1;
-            assert_eq!(samples::decode_server(&bytes), samples::decode_server(&frame), "{name}");
+            assert_eq!(samples::decode_server(&stored), samples::decode_server(&frame), "{name}");
+            assert_eq!(retold(&stored, Reads::Reports), frame, "{name}");
+            assert_eq!(retold_for_version_6(&stored), retold_for_version_6(&frame), "{name}");
         }
         let folder = folder().with_file_name(format!("golden_version_{version}"));
         assert_eq!(files, std::fs::read_dir(folder).unwrap().count(), "every file is read");
     }
 }
 
-fn retold(frame: &[u8], numbers: Numbers) -> Vec<u8> {
-    let mut bytes = frame.to_vec();
-    bytes.resize(frame.len() + RETOLD_GROWTH_MAX, 0xC3);
-    let length = retell(&mut bytes, numbers);
-    bytes.truncate(length);
-    bytes
-}
-
-/// Version 1 clients get the same bytes as before version 2 existed, and frames stored by older
-/// versions convert to exactly today's encoding.
 #[test]
-fn converted_frames_equal_the_golden_bytes_of_the_other_version() {
-    let mut compared = 0;
+fn a_frame_of_version_2_stays_as_it_is_for_a_client_of_that_version() {
     // The fills of the day are not stored, and only clients of version 6 ask for them.
     let is_stored = |(name, _): &(&str, _)| !name.contains("TradeCaptureReport");
     for (name, frame) in samples::server_frames().into_iter().filter(is_stored) {
-        let early = retold(&frame, Numbers::Early);
-        if let Some(golden) = bytes_of(1, name) {
-            compared += 1;
-            assert_eq!(early, golden, "{name}");
-        }
-        assert_eq!(retold(&early, Numbers::Early), early, "{name}");
-        assert_eq!(retold(&early, Numbers::Standard), frame, "{name}");
-        assert_eq!(retold(&frame, Numbers::Standard), frame, "{name}");
-        if let Some(oldest) = bytes_of(0, name) {
-            assert_eq!(retold(&oldest, Numbers::Early), oldest, "{name}: as it was kept");
-            assert_eq!(retold(&oldest, Numbers::Standard), frame, "{name}");
-        }
+        assert_eq!(retold(&frame, Reads::Reports), frame, "{name}");
     }
-    assert!(compared >= 25, "every message of version 1 was compared: {compared}");
 }
 
 #[test]
 fn a_notice_decodes_and_older_clients_get_a_stand_in_with_its_number() {
     for (name, body, frame) in samples::notices::all() {
         assert_eq!(decode_notice(&split_server(&frame).unwrap().unwrap()), Ok(body), "{name}");
-        assert_eq!(retold(&frame, Numbers::WithOrders) == frame, name < "160", "{name}");
+        assert_eq!(retold(&frame, Reads::OrdersAndMoney) == frame, name < "160", "{name}");
         let is_read_by_3 =
-            retold(&frame, Numbers::WithNotices) == bytes_of(3, name).unwrap_or(frame.clone());
+            retold(&frame, Reads::Notices) == bytes_of(3, name).unwrap_or(frame.clone());
         assert_eq!(is_read_by_3, name < "140", "{name}");
-        for numbers in [Numbers::Early, Numbers::Standard] {
-            let stand_in = retold(&frame, numbers);
-            let head = split_server(&stand_in).unwrap().unwrap();
-            assert_eq!((head.template, head.version), (119, numbers.version()), "{name}");
-            assert_eq!(samples::decode_server(&stand_in), samples::decode_server(&frame), "{name}");
-        }
+        let stand_in = retold(&frame, Reads::Reports);
+        let head = split_server(&stand_in).unwrap().unwrap();
+        assert_eq!((head.template, head.version), (119, 2), "{name}");
+        assert_eq!(samples::decode_server(&stand_in), samples::decode_server(&frame), "{name}");
     }
 }
 
@@ -185,9 +163,9 @@ fn a_funded_fill_or_bust_tells_its_money_and_is_a_plain_one_to_older_clients() {
             Ok(bust) => assert_eq!(decode_notice(&new), Ok(bust)),
             Err(_) => assert_eq!(samples::decode_server(&funded), samples::decode_server(&plain)),
         }
-        assert_eq!(retold(&funded, Numbers::WithOrders), funded, "{name}");
-        for numbers in (0..=3).map(Numbers::read_by) {
-            assert_eq!(retold(&funded, numbers), retold(&plain, numbers), "{name} {numbers:?}");
+        assert_eq!(retold(&funded, Reads::OrdersAndMoney), funded, "{name}");
+        for reads in (2..=3).map(Reads::of) {
+            assert_eq!(retold(&funded, reads), retold(&plain, reads), "{name} {reads:?}");
         }
     }
 }
@@ -207,7 +185,7 @@ fn a_definition_carries_a_tick_table_of_any_length_but_not_to_version_3() {
         let product = Product { ticks, ..samples::notices::product() };
         let frame = samples::notices::definition(&it, &product);
         assert_eq!(decode_product(&split_server(&frame).unwrap().unwrap()), Some(product));
-        assert_eq!((ticks.rows().len(), &retold(&frame, Numbers::WithNotices)), (count, &old));
+        assert_eq!((ticks.rows().len(), &retold(&frame, Reads::Notices)), (count, &old));
     }
     let old = split_server(&old).unwrap().unwrap();
     assert_eq!((decode_notice(&old), decode_product(&old)), (Ok(body), Some(Product::default())));
@@ -233,33 +211,6 @@ fn a_definition_gives_the_next_legal_price_on_both_sides_of_zero() {
     assert_eq!(it.price_below(&funded, Price(2)), Some(Price(-2)));
 }
 
-/// A stored report is restamped before it is resent, but version 0 and 1 clients know only Local.
-#[test]
-fn clients_of_versions_0_and_1_always_get_the_local_ack_rule() {
-    let commit = Index(u64::MAX);
-    let held = Some(Index(u64::MAX));
-    let stamps = Stamps { held, ..Stamps::alone(Term(9), commit) };
-    let mut reports = 0;
-    for (name, frame) in samples::server_frames() {
-        for (kept, numbers, rule) in [
-            (Numbers::Early, Numbers::Early, AckRule::Local),
-            (Numbers::Standard, Numbers::Early, AckRule::Local),
-            (Numbers::Standard, Numbers::Standard, AckRule::Quorum),
-        ] {
-            let ServerMessage::Sequenced(_) = samples::decode_server(&frame) else { continue };
-            let mut frame = retold(&frame, kept);
-            restamp(&mut frame, &stamps, true);
-            let told = retold(&frame, numbers);
-            let ServerMessage::Sequenced(report) = samples::decode_server(&told) else {
-                panic!("{name} is a report")
-            };
-            assert_eq!(report.envelope.rule, rule, "{name}, kept in {kept:?}");
-            reports += 1;
-        }
-    }
-    assert!(reports > 10, "{reports}");
-}
-
 fn retold_for_version_6(frame: &[u8]) -> Vec<u8> {
     let mut bytes = [frame, &[0xC3; RETOLD_GROWTH_MAX]].concat();
     let length = retell_with_receive_time(&mut bytes);
@@ -279,8 +230,8 @@ fn an_answer_ends_with_its_receive_time_only_for_version_6() {
         let encode = |out: &mut [u8]| encode_report(&parts, &message.envelope, out);
         let timed = samples::framed(MAX_SERVER_FRAME_BYTES, encode);
         assert_eq!(samples::decode_server(&timed), ServerMessage::Sequenced(message), "{name}");
-        for numbers in (0..=5).map(Numbers::read_by) {
-            assert_eq!(retold(&timed, numbers), retold(&golden, numbers), "{name}");
+        for reads in (2..=5).map(Reads::of) {
+            assert_eq!(retold(&timed, reads), retold(&golden, reads), "{name}");
         }
         let frame = split_server(&timed).unwrap().unwrap();
         if decode_receive_time(&frame) == Some(RECEIVED) {
@@ -289,7 +240,6 @@ fn an_answer_ends_with_its_receive_time_only_for_version_6() {
             assert_eq!(retold_for_version_6(&timed), timed, "{name}");
             let with_null = [&timed[..golden.len()], &[0; 8]].concat();
             assert_eq!(retold_for_version_6(&golden), with_null, "{name}");
-            assert_eq!(retold_for_version_6(&retold(&golden, Numbers::Early)), with_null, "{name}");
         }
         all_golden.extend_from_slice(&golden);
         all_timed.extend_from_slice(&timed);
@@ -328,12 +278,12 @@ fn assert_older_clients_get(reason: CancelReason, mark: fn(ExecCanceled) -> Exec
         let ServerMessage::Sequenced(read) = samples::decode_server(&new) else { panic!("{name}") };
         let SequencedBody::Canceled(read) = read.body else { panic!("{name}") };
         assert_eq!(read.order.reserved, mark(body).order.reserved, "{name}");
-        for numbers in (0..=5).map(Numbers::read_by) {
-            assert_eq!(retold(&new, numbers), retold(&old, numbers), "{name}");
+        for reads in (2..=5).map(Reads::of) {
+            assert_eq!(retold(&new, reads), retold(&old, reads), "{name}");
         }
         let mut out = vec![0; new.len()];
         let copied = copy_without_receive_times(&new, &mut out);
-        assert_eq!(out[..copied.written_bytes], retold(&old, Numbers::Standard), "{name}");
+        assert_eq!(out[..copied.written_bytes], retold(&old, Reads::Reports), "{name}");
         cancels += 1;
     }
     assert!(cancels > 0);
@@ -357,7 +307,7 @@ fn only_a_client_of_version_6_gets_the_mark_of_an_auction() {
             _ => false,
         };
         assert!(is_auction(retold_for_version_6(&frame)), "{name}");
-        assert!(!is_auction(retold(&frame, Numbers::WithOrders)), "{name}");
+        assert!(!is_auction(retold(&frame, Reads::OrdersAndMoney)), "{name}");
         fills += 1;
     }
     assert!(fills > 0);

@@ -4,7 +4,7 @@
 use gavel_types::*;
 use gavel_wire::frame::{SCHEMA_ID, SCHEMA_VERSION};
 use gavel_wire::layout::{FEED_TEMPLATES, Field, TEMPLATES};
-use gavel_wire::numbers::{Numbered, Numbers};
+use gavel_wire::numbers::Numbered;
 use roxmltree::{Document, Node, ParsingOptions};
 use std::collections::BTreeMap;
 
@@ -123,7 +123,7 @@ fn messages_grow_at_their_end_and_say_when() {
         assert!(since(node) <= SCHEMA_VERSION, "{}", layout.name);
         let versions: Vec<u16> = elements(node, "field").map(since).collect();
         assert!(versions.is_sorted(), "{} grows at its end", layout.name);
-        let added = elements(node, "field").find(|field| since(*field) > since(node));
+        let added = elements(node, "field").find(|field| since(*field) > since(node).max(1));
         let first_bytes = added.map_or(layout.block_bytes, |field| number(field, "offset"));
         assert_eq!(first_bytes, layout.first_bytes, "{}", layout.name);
         grown.extend(added.map(|_| layout.name));
@@ -202,7 +202,7 @@ fn named<T: Copy + std::fmt::Debug>(all: &[T], code: fn(T) -> u8) -> Vec<(String
 }
 
 fn numbered<T: Numbered + std::fmt::Debug>(all: &[T]) -> Vec<(String, u8)> {
-    all.iter().map(|&value| (format!("{value:?}"), value.number(Numbers::Standard))).collect()
+    all.iter().map(|&value| (format!("{value:?}"), value.number())).collect()
 }
 
 /// Names and codes of our enumerations, by the schema's names.

@@ -10,8 +10,8 @@ use gavel_types::{
 };
 use gavel_wire::client::{ClientMessage, decode};
 use gavel_wire::frame::split;
-use gavel_wire::numbers::Numbers;
 use gavel_wire::server;
+use gavel_wire::server::Reads;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
@@ -79,7 +79,7 @@ impl Node {
         let convert = |frame: &Vec<u8>| {
             bytes(|out| {
                 out[..frame.len()].copy_from_slice(frame);
-                server::retell(out, Numbers::read_by(self.version))
+                server::retell(out, Reads::of(self.version))
             })
         };
         let all = Vec::from_iter(frames.iter().flat_map(convert));

@@ -325,42 +325,22 @@ fn a_members_log_starts_as_a_single_node_only_on_request() {
 #[test]
 fn a_report_says_which_rule_its_record_met() {
     let (mut rig, conn) = trading();
-    let early = rig.net.connect(1);
-    rig.net.negotiate(early, 1);
-    rig.settle();
-    rig.commit(4);
-    rig.settle();
-    rig.net.establish_as(early, 1, 1);
-    rig.settle();
-    rig.commit(5);
-    rig.settle();
-    rig.net.heard(early);
     for seq in 1..=3 {
         new_order(&rig, conn, seq);
     }
     rig.settle();
-    rig.release(6, 5);
+    rig.release(4, 3);
     rig.settle();
-    rig.release(7, 7);
+    rig.release(5, 5);
     rig.settle();
-    rig.commit(8);
+    rig.commit(6);
     rig.settle();
-    let expected = [(6, 5, AckRule::Local), (7, 5, AckRule::Held), (8, 8, AckRule::Quorum)];
+    let expected = [(4, 3, AckRule::Local), (5, 3, AckRule::Held), (6, 6, AckRule::Quorum)];
     assert_eq!(rig.net.met(conn), expected);
     // Retransmitted reports carry the rule and commit index that hold now.
     rig.net.ask_again(conn, 0, 1, 3);
     rig.settle();
-    assert_eq!(rig.net.met(conn), [6, 7, 8].map(|index| (index, 8, AckRule::Quorum)));
-    // Clients of the earliest schema versions know only the `local` rule.
-    let command = order(1, 1, 1);
-    let Ok(gavel_types::Body::NewOrder(body)) = command.parse() else { panic!("it is an order") };
-    rig.net.say(early, |out| encode_new_order(body, Nanos(0), out));
-    rig.settle();
-    rig.commit(9);
-    rig.settle();
-    rig.net.ask_again(early, 1, 1, 1);
-    rig.settle();
-    assert_eq!(rig.net.met(early), [(9, 9, AckRule::Local); 2]);
+    assert_eq!(rig.net.met(conn), [4, 5, 6].map(|index| (index, 6, AckRule::Quorum)));
 }
 
 #[test]

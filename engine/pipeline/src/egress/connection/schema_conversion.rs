@@ -63,7 +63,7 @@ impl Link {
             }
             used += match self.reads_receive_times {
                 true => server::retell_with_receive_time(frame),
-                false => server::retell(frame, self.numbers),
+                false => server::retell(frame, self.reads),
             };
             from += length;
         }

@@ -66,7 +66,7 @@ fn a_transfer_waits_for_its_commit_under_any_rule_and_holds_up_nothing_else() {
         let mut bench = Bench::new(&small());
         let mut commit = bench.join_cluster();
         bench.requests.push(ToEgress::Requires { conn: conn_of(0), rule });
-        bench.establish_with(0, Numbers::WithOrders);
+        bench.establish_with(0, Reads::OrdersAndMoney);
         bench.establish(1);
         bench.tell(0, 1);
         assert_eq!(bench.heads().len(), 2);
@@ -96,7 +96,7 @@ fn an_uncommitted_transfer_is_not_retransmitted_after_a_reconnect_or_a_failover(
         bench.egress.live_from = live_from;
         bench.tell_transfer();
         bench.egress.live_from = Index(0);
-        bench.establish_with(0, Numbers::WithOrders);
+        bench.establish_with(0, Reads::OrdersAndMoney);
         bench.ask(0, 1, 1);
         assert_eq!(bench.heads(), []);
         commit(bench.index - 1);
@@ -108,9 +108,8 @@ fn an_uncommitted_transfer_is_not_retransmitted_after_a_reconnect_or_a_failover(
 #[test]
 fn every_schema_gets_funded_fills_and_busts_live_and_from_the_window_and_the_store() {
     const COUNT: usize = 1_000;
-    let told =
-        [[(111, 1), (119, 1)], [(111, 2), (119, 2)], [(111, 2), (127, 3)], [(155, 4), (156, 4)]];
-    for version in 0..=4 {
+    let told = [[(111, 2), (119, 2)], [(111, 2), (127, 3)], [(155, 4), (156, 4)]];
+    for version in 2..=4 {
         let mut bench = Bench::new(&small());
         let stamp = bench.stamp();
         let exec_id = ExecId(1);
@@ -136,13 +135,13 @@ fn every_schema_gets_funded_fills_and_busts_live_and_from_the_window_and_the_sto
             reserved: [0; 7],
         };
         let moved = TradeFunds::default().settlement(side, account, [Asset::default(); 2]);
-        bench.establish_with(0, Numbers::read_by(version));
+        bench.establish_with(0, Reads::of(version));
         bench.heads();
         for _ in 0..COUNT {
             bench.tell_parts(&moved.parts(Report::exec_trade(stamp, SLOT, &fill)));
             bench.tell_parts(&moved.parts(Report::exec_bust(stamp, SLOT, &bust)));
         }
-        let expected = told[usize::from(version.saturating_sub(1))].repeat(COUNT);
+        let expected = told[usize::from(version - 2)].repeat(COUNT);
         assert!(bench.heads() == expected, "version {version}");
         assert_eq!(bench.egress.counts.fills, COUNT as u64);
         assert!(bench.egress.windows.oldest(SLOT) > ReportNo(2));

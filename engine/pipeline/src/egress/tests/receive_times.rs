@@ -32,7 +32,7 @@ fn version_6_gets_receive_times_live_from_the_window_and_from_the_store() {
     bench.tell(0, 5_000);
     bench.settle();
     assert!(bench.egress.windows.oldest(SessionSlot(0)) > ReportNo(100));
-    bench.establish_reading(0, Numbers::WithOrders, true);
+    bench.establish_reading(0, Reads::OrdersAndMoney, true);
     bench.tell(0, 30);
     bench.settle();
     assert_eq!(checked_reports(&bench), 30);

@@ -6,7 +6,7 @@ use super::*;
 fn established() -> Bench {
     let mut bench = Bench::new(&small());
     for session in 0..SESSIONS {
-        bench.establish_reading(session, Numbers::WithOrders, session < SESSIONS / 2);
+        bench.establish_reading(session, Reads::OrdersAndMoney, session < SESSIONS / 2);
     }
     bench.settle();
     bench.wire.0.lock().unwrap().fill(Socket::default());

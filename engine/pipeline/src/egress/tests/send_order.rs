@@ -4,7 +4,7 @@ use super::*;
 
 fn established() -> Bench {
     let mut bench = Bench::new(&small());
-    (0..SESSIONS).for_each(|session| bench.establish_with(session, Numbers::WithOrders));
+    (0..SESSIONS).for_each(|session| bench.establish_with(session, Reads::OrdersAndMoney));
     bench.settle();
     bench
 }

@@ -22,30 +22,23 @@ fn commit(rig: &mut MemberRig) {
     rig.settle();
 }
 
-fn establish(rig: &MemberRig, conn: ConnId, session: u64, is_early: bool) {
-    match is_early {
-        true => rig.net.establish_as(conn, session, 1),
-        false => rig.net.establish(conn, session, 1, LastReport::default()),
-    }
+fn establish(rig: &MemberRig, conn: ConnId) {
+    rig.net.establish(conn, 0, 1, LastReport::default());
 }
 
-/// A node that leads in term 2, with one client of the current schema and one of version 1.
-fn trading() -> (MemberRig, ConnId, ConnId) {
+/// A node that leads in term 2, with one client.
+fn trading() -> (MemberRig, ConnId) {
     let mut rig = MemberRig::new();
     rig.lead(2, 0);
     rig.settle();
     rig.hold_lease(3_600_000_000_000);
-    let conns = [0, 1].map(|n| {
-        let conn = rig.net.connect(n);
-        rig.net.negotiate(conn, u64::from(n));
-        commit(&mut rig);
-        establish(&rig, conn, u64::from(n), n == 1);
-        commit(&mut rig);
-        let heard = rig.net.heard(conn);
-        assert_eq!(heard, [Heard::Negotiated, Heard::Established { next: 1 }], "client {n}");
-        conn
-    });
-    (rig, conns[0], conns[1])
+    let conn = rig.net.connect(0);
+    rig.net.negotiate(conn, 0);
+    commit(&mut rig);
+    establish(&rig, conn);
+    commit(&mut rig);
+    assert_eq!(rig.net.heard(conn), [Heard::Negotiated, Heard::Established { next: 1 }]);
+    (rig, conn)
 }
 
 fn wait(rig: &mut MemberRig) {
@@ -54,60 +47,56 @@ fn wait(rig: &mut MemberRig) {
 }
 
 #[test]
-fn established_clients_get_the_new_leader_if_their_schema_supports_it() {
-    let (mut rig, conn, early) = trading();
+fn established_clients_get_the_new_leader() {
+    let (mut rig, conn) = trading();
     rig.follow(3);
     rig.settle();
-    assert_eq!(rig.net.heard(early), [TERMINATED], "it would not know another word");
     assert_eq!(rig.net.heard(conn), [], "the election is not over");
     rig.hear_of(3, 2);
     rig.settle();
     let run = TermRun { term: Term(2), first_index: Index(1) };
     assert_eq!(rig.net.heard(conn), [Heard::NewLeader(primary(2, 3), vec![run])]);
-    assert!(rig.net.is_finished(conn) && rig.net.is_finished(early));
+    assert!(rig.net.is_finished(conn));
     assert_eq!(rig.node.gateway.connections(), 0);
 }
 
 #[test]
 fn clients_are_terminated_if_an_election_takes_too_long() {
-    let (mut rig, conn, _) = trading();
+    let (mut rig, conn) = trading();
     rig.follow(3);
     rig.settle();
     wait(&mut rig);
     assert_eq!(rig.net.heard(conn), [TERMINATED]);
     let late = rig.net.connect(0);
-    establish(&rig, late, 0, false);
+    establish(&rig, late);
     rig.settle();
     assert_eq!(rig.net.heard(late), [TERMINATED], "it has taken too long already");
 }
 
 #[test]
 fn a_reelected_leader_redirects_its_clients_to_itself() {
-    let (mut rig, conn, _) = trading();
+    let (mut rig, conn) = trading();
     rig.follow(3);
     rig.settle();
-    rig.lead(4, 5);
+    rig.lead(4, 3);
     rig.settle();
     let heard = rig.net.heard(conn);
     assert_matches!(heard[..], [Heard::NewLeader(to, _)] if to == primary(0, 4), "{heard:?}");
 }
 
 #[test]
-fn a_standby_redirects_clients_whose_schema_supports_it() {
+fn a_standby_redirects_clients() {
     let mut rig = MemberRig::new();
     let term = 2 * TERMS_PER_GENERATION + 7;
     rig.hear_of(term, 1);
     let conn = rig.net.connect(0);
-    let early = rig.net.connect(1);
     rig.settle();
-    assert_eq!((rig.net.heard(conn), rig.net.heard(early)), (vec![], vec![]), "who are they?");
-    establish(&rig, conn, 0, false);
-    establish(&rig, early, 1, true);
+    assert_eq!(rig.net.heard(conn), [], "who is it?");
+    establish(&rig, conn);
     rig.settle();
     let to = Primary { generation: 2, ..primary(1, term) };
     assert_eq!(rig.net.heard(conn), [Heard::Redirected(to)]);
-    assert_eq!(rig.net.heard(early), [TERMINATED]);
-    assert!(rig.net.is_finished(conn) && rig.net.is_finished(early));
+    assert!(rig.net.is_finished(conn));
     // A member added later has no configured address to redirect to.
     rig.hear_of(term + 1, 9);
     let conn = rig.net.connect(0);

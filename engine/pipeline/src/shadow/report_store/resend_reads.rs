@@ -11,7 +11,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use gavel_contract::{Codec, FileName, FileStore};
 use gavel_types::ReportNo;
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 use gavel_wire::server::{self, RETOLD_GROWTH_MAX, Stamps};
 
 /// The store's result for a [`Fetch`].
@@ -60,7 +60,7 @@ impl ReportStore {
         let encoding = Encoding {
             stamps: fetch.stamps,
             resent,
-            numbers: fetch.numbers,
+            reads: fetch.reads,
             reads_receive_times: fetch.reads_receive_times,
         };
         if !page.cut(fetch.from, fetch.until, &encoding, &mut self.packed) {
@@ -111,7 +111,7 @@ impl ReportStore {
 struct Encoding {
     stamps: Stamps,
     resent: bool,
-    numbers: Numbers,
+    reads: Reads,
     reads_receive_times: bool,
 }
 
@@ -150,7 +150,7 @@ impl Page {
             self.bytes.extend_from_slice(&[0; RETOLD_GROWTH_MAX]);
             let length = match encoding.reads_receive_times {
                 true => server::retell_with_receive_time(&mut self.bytes[used..]),
-                false => server::retell(&mut self.bytes[used..], encoding.numbers),
+                false => server::retell(&mut self.bytes[used..], encoding.reads),
             };
             self.bytes.truncate(used + length);
             at += bytes;

@@ -9,7 +9,7 @@ use gavel_contract::StoreFaultKind;
 use gavel_journal::simulated_disk::{MemoryDisk, MemoryFiles, Random};
 use gavel_session::Session;
 use gavel_types::{ConnId, Nanos, Stamp, Term};
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 use gavel_wire::server::Stamps;
 
 const PLAN: ReportStorePlan =
@@ -62,7 +62,7 @@ impl Bench {
             until: ReportNo(until),
             begun: Index(0),
             released: Index(self.index),
-            numbers: Numbers::Standard,
+            reads: Reads::Reports,
             reads_receive_times: false,
             stamps: STAMPS,
             page: self.page.take().unwrap(),

@@ -2,7 +2,7 @@
 
 use super::order_block;
 use crate::frame::{RECEIVE_TIME_VERSION, put_as};
-use crate::numbers::{Numbered, Numbers, exec_type_of_end};
+use crate::numbers::{Numbered, exec_type_of_end};
 use crate::template::{self as wire, Common};
 use gavel_types::{
     BusinessReject, CancelReason, CancelReject, ExecCanceled, ExecNew, ExecRejected, ExecReplaced,
@@ -42,13 +42,13 @@ pub(super) fn canceled(
     let reason = CancelReason::from_code(body.order.detail).expect("an order ends for a reason");
     let mut order = order_block(&body.order, body.exec_id, ExecType::Canceled);
     order.cl_ord_id = body.request_cl_ord_id.0.into();
-    order.exec_type = exec_type_of_end(reason, Numbers::Standard);
+    order.exec_type = exec_type_of_end(reason);
     let answer = wire::CanceledBlock {
         common,
         order,
         orig_cl_ord_id: body.order.cl_ord_id.0.into(),
         exec_restatement_reason: match body.order.reserved {
-            0 => reason.number(Numbers::Standard),
+            0 => reason.number(),
             ExecCanceled::SPLIT => crate::numbers::CORPORATE_ACTION,
             ExecCanceled::PROTECTION => crate::numbers::PROTECTION,
             _ => crate::numbers::INSUFFICIENT_FUNDS,
@@ -81,7 +81,7 @@ pub(super) fn cancel_reject(
         cl_ord_id: body.cl_ord_id.0.into(),
         orig_cl_ord_id: body.orig_cl_ord_id.0.into(),
         order_id: body.order_id.0.into(),
-        cxl_rej_reason: body.reason.number(Numbers::Standard),
+        cxl_rej_reason: body.reason.number(),
         ord_status: body.ord_status.code(),
         cxl_rej_response_to: body.response_to,
     };

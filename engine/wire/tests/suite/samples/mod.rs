@@ -12,7 +12,6 @@ use gavel_types::*;
 use gavel_wire::client::{self, ClientMessage, Credentials, Establish, LastReport, Negotiate};
 use gavel_wire::frame::{MAX_CLIENT_FRAME_BYTES, PREAMBLE_BYTES, split, split_server};
 use gavel_wire::layout::TEMPLATES;
-use gavel_wire::numbers::{Numbered, Numbers};
 use gavel_wire::server::{self, Envelope, MAX_SERVER_FRAME_BYTES, Primary, ServerMessage, TermRun};
 
 pub(crate) const UUID: SessionUuid =
@@ -666,28 +665,9 @@ pub(crate) fn client_frames() -> Vec<(&'static str, Vec<u8>)> {
     client_messages().into_iter().map(frame).collect()
 }
 
-/// A client's frame with the numbers that its codes had in an older version.
-pub(crate) fn early_client_frame(frame: &[u8], version: u16) -> Vec<u8> {
-    fn renumbered<T: Numbered>(number: u8) -> u8 {
-        let code = T::from_number(number, Numbers::Standard).expect("a sample holds known codes");
-        code.number(Numbers::Early)
-    }
-    let mut early = frame.to_vec();
-    early[12..14].copy_from_slice(&version.to_le_bytes());
-    let (offset, number): (usize, fn(u8) -> u8) = match u16::from_le_bytes([frame[8], frame[9]]) {
-        1 => (24, renumbered::<FlowType>),
-        100 => (76, renumbered::<StpInstruction>),
-        130 => (61, renumbered::<StpInstruction>),
-        _ => return early,
-    };
-    early[PREAMBLE_BYTES + offset] = number(frame[PREAMBLE_BYTES + offset]);
-    early
-}
-
-/// The client's frames of templates that have grown, as a client of version 0 sends them.
+/// The client's frames of templates that have grown, as a client of version 2 sends them.
 pub(crate) fn older_client_frames() -> Vec<(&'static str, Vec<u8>)> {
     let older = |(name, frame): (_, Vec<u8>)| {
-        let frame = early_client_frame(&frame, 0);
         let template = u16::from_le_bytes([frame[8], frame[9]]);
         let layout = TEMPLATES.iter().find(|layout| layout.id == template)?;
         (layout.first_bytes < layout.block_bytes).then(|| {
@@ -695,6 +675,7 @@ pub(crate) fn older_client_frames() -> Vec<(&'static str, Vec<u8>)> {
             let length = (older.len() as u32).to_be_bytes();
             older[..4].copy_from_slice(&length);
             older[6..8].copy_from_slice(&(layout.first_bytes as u16).to_le_bytes());
+            gavel_wire::frame::set_version(&mut older, 2);
             (name, older)
         })
     };

@@ -16,7 +16,7 @@ use crate::shared::habits::{asks_for_quorum, takes_memory};
 use crate::shared::timeline::{Happened, Timeline};
 use gavel_types::{AckRule, Index, LogId, Nanos, Term};
 use gavel_wire::frame::{RECEIVE_TIME_VERSION, split_server};
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 use gavel_wire::server::{
     self, Envelope, MAX_SERVER_FRAME_BYTES, NoticeBody, SequencedBody, ServerMessage, reenvelope,
 };
@@ -118,7 +118,7 @@ impl Ledger {
         let has_field = split.version >= RECEIVE_TIME_VERSION;
         let received = has_field.then(|| server::decode_receive_time(&split).unwrap_or_default());
         let bytes =
-            if has_field { server::retell(&mut bare, Numbers::WithOrders) } else { frame.len() };
+            if has_field { server::retell(&mut bare, Reads::OrdersAndMoney) } else { frame.len() };
         let hash = xxh3_64(&bare[..bytes]);
         timeline.note(Happened::Received { client, number, hash });
         let says = match server::decode_notice(&split) {

@@ -17,7 +17,7 @@ use gavel_journal::simulated_disk::MemoryDisk;
 use gavel_journal::tail::Tail;
 use gavel_session::Sessioned;
 use gavel_types::{Body, Index, LogRecord, Nanos, Report, ReportBody, SessionUuid};
-use gavel_wire::numbers::Numbers;
+use gavel_wire::server::Reads;
 use gavel_wire::server::{MAX_SERVER_FRAME_BYTES, encode_report, retell};
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;
@@ -80,7 +80,7 @@ impl Outbox for ExpectedReports {
         if report.is_last_part() {
             let mut frame = [0; MAX_SERVER_FRAME_BYTES];
             encode_report(&self.parts, &ENVELOPE, &mut frame);
-            let bytes = retell(&mut frame, Numbers::WithOrders);
+            let bytes = retell(&mut frame, Reads::OrdersAndMoney);
             let hashes = self.hashes.entry(self.slots[&report.session.0]).or_default();
             assert_eq!(hashes.len() as u64 + 1, report.number.0, "numbers have no gap");
             hashes.push((xxh3_64(&frame[..bytes]), report.received()));
