@@ -13,7 +13,6 @@ from gavel.codec import Message
 from gavel.config import Mark
 from gavel.core.connector import Connector
 from gavel.core.link import Dial, Link, Now, Send
-from gavel.core.past_fills import PastFills
 
 M = TypeVar("M")
 SESSION = uuid.UUID(int=7)
@@ -96,9 +95,6 @@ class Stage:
         self.step()
 
     def hear(self, link: Link, kind: type[M]) -> M:
-        if kind is m.Establish:
-            # Without this request, the node could answer before a disk has the order.
-            assert self.hear(link, m.AckRuleRequest).ack_rule is m.AckRule.LOCAL
         message = m.SCHEMA.take(self.sent[link])
         assert isinstance(message, kind)
         return message
@@ -443,26 +439,8 @@ def test_a_replaced_history_is_named_once(term: int) -> None:
     assert ["replaced" in it.reason for it in stage.events(gavel.Disconnected)] == [False, True]
 
 
-@pytest.mark.parametrize(
-    ("ack", "asked"), [(None, m.AckRule.LOCAL), (m.AckRule.MEMORY, m.AckRule.MEMORY)]
-)
-def test_a_session_asks_for_a_disk_unless_it_accepts_memory(
-    ack: m.AckRule, asked: m.AckRule
-) -> None:
+@pytest.mark.parametrize("ack", [m.AckRule.QUORUM, m.AckRule.MEMORY])
+def test_a_session_asks_for_the_rule_of_its_options(ack: m.AckRule) -> None:
     stage = Stage(A, ack=ack)
     _, frames = stage.session.inquire(stage.now, bytes(32))
-    assert m.SCHEMA.take(bytearray(frames)) == m.AckRuleRequest(ack_rule=asked)
-
-
-def test_a_node_that_does_not_know_the_request_for_fills_ends_the_list_and_not_the_session() -> (
-    None
-):
-    stage = Stage(A)
-    link = stage.begin()
-    wanted = PastFills(1)
-    stage.session.fills.append(wanted)
-    stage.step()
-    stage.hear(link, m.TradeCaptureReportRequest)
-    stage.say(link, m.Terminate(session_id=SESSION, code=m.TerminationCode.UNRECOGNIZED))
-    assert (wanted.is_done, wanted.has_gap) == (True, True)
-    stage.ack(stage.accept(A), 1, 1)
+    assert m.SCHEMA.take(bytearray(frames)) == m.AckRuleRequest(ack_rule=ack)

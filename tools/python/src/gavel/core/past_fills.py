@@ -36,12 +36,6 @@ class PastFills:
         if is_other_history:
             self.fills, self._cursor, self.has_gap = [], (0, 0), False
 
-    def give_up(self) -> bool:
-        """Ends the list with a gap if a page is awaited, and says whether one was."""
-        if self.due == math.inf:
-            self.is_done = self.has_gap = True
-        return self.is_done
-
     def on_message(
         self, now: float, message: m.TradeCaptureReport | m.TradeCaptureReportEnd
     ) -> None:

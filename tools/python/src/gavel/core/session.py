@@ -281,8 +281,7 @@ class Session:
             signature=signature,
         )
         rule = self.options.ack
-        # To a node of release 0.4, this schema without a request for a disk accepts `memory`.
-        before = m.SCHEMA.frame(m.AckRuleRequest(ack_rule=rule or m.AckRule.LOCAL))
+        before = b"" if rule is None else m.SCHEMA.frame(m.AckRuleRequest(ack_rule=rule))
         return Inquiry(establish, nonce), before + m.SCHEMA.frame(establish)
 
     def is_current(self, inquiry: Inquiry) -> bool:
@@ -312,14 +311,6 @@ class Session:
                 self._deliver(now)
             case _, m.Terminate(code=code):
                 then = Next.STOP if code in _FATAL_CODES else Next.OTHERS
-                # A node of release 0.4 does not know the request for fills.
-                if (
-                    code is m.TerminationCode.UNRECOGNIZED
-                    and self.fills
-                    and self.fills[0].give_up()
-                ):
-                    self.fills.popleft()
-                    then = Next.OTHERS
                 reason = f"the node ended the connection: {code.name}"
                 raise Ending(reason, then, m.TerminationCode.FINISHED)
             case _, (m.Redirect() | m.NewLeaderEvent()) as named:
