@@ -31,10 +31,30 @@ const VAGUE: &[&str] = &["nobody", "whoever", "somebody", "everybody", "anybody"
 /// Units that make a number a measured figure.
 const UNITS: &[&str] = &["ns", "us", "p50", "p99", "a second"];
 
+/// The pages on internals that lie beside their crates.
+const BESIDE_CODE: &[&str] = &[
+    "benches/README.md",
+    "engine/book/README.md",
+    "engine/fix/README.md",
+    "engine/pipeline/TIME-PRIORITY.md",
+    "replication/FAILURE-DETECTION.md",
+    "tools/drills/VENUE-DRILL.md",
+    "tools/xtask/EMULATED-SERVER.md",
+    "tools/xtask/TEST-DATA.md",
+];
+
+/// The folders of the guide, which describes only this build.
+const GUIDE: &[&str] = &["docs/start/", "docs/examples/", "docs/concepts/", "docs/operating/"];
+/// The one page of the guide that must name the previous release.
+const UPGRADING: &str = "docs/operating/upgrading.md";
+/// Words that make the next number that of a version.
+const VERSIONED: &[&str] = &["release", "version", "schema", "rule", "protocol"];
+
 /// True for the pages of the manual.
 pub(super) fn is_page(path: &str) -> bool {
     matches!(path, README | "ARCHITECTURE.md" | "CHANGELOG.md" | "engine/book/RULES.md")
         || matches!(path, "CONTRIBUTING.md" | "SECURITY.md")
+        || BESIDE_CODE.contains(&path)
         || path.starts_with("docs/") && path.ends_with(".md")
 }
 
@@ -44,6 +64,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     for file in tree.files().iter().filter(|file| is_page(&file.path)) {
         check_diary(file, &mut findings);
         check_pronouns(file, &mut findings);
+        check_versions(file, &mut findings);
     }
     check_summary(tree, &mut findings);
     let Some(figures) = tree.file(FIGURES) else { return findings };
@@ -100,6 +121,40 @@ fn check_pronouns(file: &File, findings: &mut Vec<Finding>) {
             Finding::new(RULE, &file.path, number, format!("says {word:?}"), mend)
         }));
     }
+}
+
+fn check_versions(file: &File, findings: &mut Vec<Finding>) {
+    if file.path == UPGRADING || !GUIDE.iter().any(|folder| file.path.starts_with(folder)) {
+        return;
+    }
+    let mut is_fenced = false;
+    for (number, line) in file.lines() {
+        is_fenced ^= line.trim_start().starts_with("```");
+        // The tables of figures name the versions of other projects.
+        if is_fenced || file.path == FIGURES && line.starts_with('|') {
+            continue;
+        }
+        findings.extend(version(&prose(line).to_lowercase()).map(|words| {
+            let mend = "the guide describes this build; docs/reference/versions.md has the others";
+            Finding::new(RULE, &file.path, number, format!("names {words}"), mend)
+        }));
+    }
+}
+
+/// Finds a release such as 0.2.0, or words such as "version 4".
+fn version(prose: &str) -> Option<String> {
+    let words = prose.split(' ').map(|word| word.trim_matches(|c: char| !c.is_alphanumeric()));
+    let words: Vec<&str> = words.collect();
+    let is_number = |word: &str| word.parse::<u8>().is_ok();
+    let is_release = |word: &&&str| {
+        let rest = word.strip_prefix("0.").and_then(|rest| rest.split_once('.'));
+        rest.is_some_and(|(minor, patch)| is_number(minor) && is_number(patch))
+    };
+    let numbered = words.array_windows().find(|[noun, number]| {
+        VERSIONED.contains(&noun.trim_end_matches('s')) && is_number(number)
+    });
+    let release = words.iter().find(is_release).map(|word| (*word).to_owned());
+    release.or_else(|| numbered.map(|pair| pair.join(" ")))
 }
 
 /// Finds a date such as 2001-02-03.
@@ -196,6 +251,17 @@ mod tests {
     fn the_changelog_has_dates_only_in_the_headings_of_releases() {
         let text = "## 0.1.0 (2001-02-03)\n\nWritten on 2001-02-03.\n";
         assert_one(&findings(&[("CHANGELOG.md", text)]), RULE, "CHANGELOG.md", 3);
+    }
+
+    #[test]
+    fn the_number_of_a_release_or_a_version_is_found_in_the_guide_alone() {
+        for line in ["Since 0.2.0, it does.", "It needs version 4 of the rules.", "(Rules 5)"] {
+            let page = "docs/operating/a.md";
+            assert_one(&findings(&[(page, line)]), RULE, page, 1);
+            assert_eq!(findings(&[("docs/reference/a.md", line), (UPGRADING, line)]), []);
+        }
+        let fine = "It binds 0.0.0.0 for 0.5 s.\n```\ngavel 0.5.0\n```\nSee `version 2`.";
+        assert_eq!(findings(&[("docs/start/a.md", fine)]), []);
     }
 
     #[test]
