@@ -1,12 +1,7 @@
-//! What nodes advertise about themselves: which records their build reads, and whether they would
-//! lead.
+//! What nodes advertise about themselves: their state's digest, and whether they would lead.
 //!
-//! A record that a build does not know ends its process. So a leader proposes a newer kind of
-//! record only when every connected member has said that it reads it. (Not chosen: asking dead
-//! members too. A cluster that waits for a dead node could not change its rule to do without it.)
-//!
-//! Inputs -> outputs: connections, adverts -> which members read too little, which would lead.
-//! Invariants: an advert counts until its connection breaks: the next process may be another build.
+//! Inputs -> outputs: connections, adverts -> which members are connected, and which would lead.
+//! Invariants: an advert counts until its connection breaks, because another process may follow.
 //! Limits: [`REPEAT_HEARTBEATS`].
 //! Not here: which matching rules a log asks for (versions.rs).
 //! Source: SAFETY 22.
@@ -18,32 +13,14 @@ use gavel_raft::NodeSet;
 use gavel_raft::limits::NODES_MAX;
 use gavel_types::{Nanos, NodeId};
 
-/// A build that reads [`gavel_types::CommandKind::SetAck`].
-pub(crate) const READS_RULES: u64 = 1;
-
-/// A build that also reads operators' commands and rosters (lists of members with their addresses).
-pub(crate) const READS_OPERATORS: u64 = 2;
-
-/// A build that also answers pings.
-pub(crate) const READS_PINGS: u64 = 3;
-
-/// A build that also reads host names in a roster.
-pub(crate) const READS_NAMES: u64 = 4;
-
-/// A build that also sends and reads summaries: messages about a node's data directory and
-/// settings.
-pub(crate) const READS_SUMMARIES: u64 = 5;
-
-/// A build that also reads appends whose records are packed.
-pub(crate) const READS_PACKED: u64 = 6;
-
-/// The support level of this build.
-pub(crate) const READS: u64 = READS_PACKED;
+/// The kinds of messages that this build reads, as a level that only rises. Every supported
+/// release has this one.
+pub(crate) const READS: u64 = 6;
 
 /// Heartbeats after which an unchanged advert is repeated.
 const REPEAT_HEARTBEATS: u64 = 16;
 
-/// The record kinds that each peer's build supports.
+/// The peers' connections and adverts.
 #[derive(Debug, Default)]
 pub(crate) struct Builds {
     connected: NodeSet,
@@ -78,31 +55,15 @@ impl Builds {
         self.heard.filter(|node| self.adverts[usize::from(node.0)].is_some_and(&matches))
     }
 
-    /// True if the node has advertised at least this support level.
-    #[inline]
-    pub(crate) fn reads(&self, node: NodeId, reads: u64) -> bool {
-        self.adverts[usize::from(node.0)].is_some_and(|advert| advert.reads >= reads)
-    }
-
-    /// The nodes that advertised at least this support level.
-    pub(crate) fn reading(&self, reads: u64) -> NodeSet {
-        self.nodes(|advert| advert.reads >= reads)
-    }
-
-    /// The nodes that advertised a lower support level.
-    pub(crate) fn older_than(&self, reads: u64) -> NodeSet {
-        self.nodes(|advert| advert.reads < reads)
+    /// The nodes that have sent an advert on their present connection.
+    pub(crate) fn advertised(&self) -> NodeSet {
+        self.nodes(|_| true)
     }
 
     /// The nodes with an open stream.
     #[inline]
     pub(crate) fn connected(&self) -> NodeSet {
         self.connected
-    }
-
-    /// Returns a connected member that has not advertised this support level, if there is one.
-    pub(crate) fn reading_less(&self, members: NodeSet, reads: u64) -> Option<NodeId> {
-        members.and(self.connected).without(self.reading(reads)).iter().next()
     }
 
     /// The nodes that advertised that they are willing to lead.
@@ -151,16 +112,13 @@ mod tests {
 
     #[test]
     fn an_advert_counts_from_its_arrival_until_the_connection_breaks() {
-        let members = NodeSet::of(&[2, 3]);
         let node = NodeId(2);
         let mut builds = Builds::default();
-        assert_eq!(builds.reading_less(members, READS), None, "absent nodes are not asked");
-        builds.hear(node, Advert { reads: READS_RULES, ..Advert::default() });
+        builds.hear(node, Advert::default());
         builds.on_peer_up(node);
-        assert_eq!(builds.reading_less(members, READS_RULES), None, "it came before our dial");
-        assert_eq!(builds.reading_less(members, READS), Some(node));
+        assert_eq!(builds.willing(), NodeSet::one(node), "it came before our dial");
         builds.on_peer_down(node);
         builds.on_peer_up(node);
-        assert_eq!(builds.reading_less(members, READS_RULES), Some(node), "it may be older now");
+        assert_eq!(builds.advertised(), NodeSet::EMPTY, "it may be another process now");
     }
 }

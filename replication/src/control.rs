@@ -5,7 +5,6 @@
 //! Limits: `REQUESTS_MAX` requests that wait.
 //! Not here: access control and transport (the node's control socket).
 
-use crate::builds::READS_OPERATORS;
 use crate::duty_faults::DutyFaults;
 use crate::fitness::Impairment;
 use crate::health::ProbeResults;
@@ -83,8 +82,6 @@ pub enum RuleRefusal {
     Bad(BadCopyRule),
     /// Another change of the rule, of the members or of the leader is under way.
     Busy,
-    /// That node's build would not understand the record, or has not said yet that it does.
-    OldBuild(NodeId),
     /// That node does not answer, or lacks the version of the matching rules.
     OldRules(NodeId),
     /// The matching rules in force still admit builds that lack the rule `memory`.
@@ -175,10 +172,6 @@ pub struct MemberStatus {
     pub matching_rules: RulesVersion,
     /// The newest version of the matching rules that the member supports.
     pub matching_rules_max: RulesVersion,
-    /// A connected member whose build does not support operators' commands and rosters.
-    pub old_build: Option<NodeId>,
-    /// A connected member whose build has a lower support level than this build.
-    pub earlier_build: Option<NodeId>,
     pub roster: Roster,
     /// Problems with the members' data directories.
     pub directories: crate::Directories,
@@ -400,8 +393,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             order_addresses: self.order_addresses(),
             matching_rules: self.versions.logged,
             matching_rules_max: self.versions.newest(),
-            old_build: self.builds.reading_less(config.members(), READS_OPERATORS),
-            earlier_build: self.builds.reading_less(config.members(), crate::builds::READS),
             roster: self.roster_status(),
             directories: self.directories(),
             limits: self.limits_status(),

@@ -19,7 +19,6 @@
 //! Not here: authentication, and the way that datagrams take (the port).
 //! Source: RFC 8985, section 7.
 
-use crate::builds::READS_PACKED;
 use crate::frame::Head;
 use crate::replicator::Replicator;
 use gavel_contract::{DatagramPath, Lane, NEVER, Peers, TailArchive, VoteStore};
@@ -96,7 +95,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let fits = append.last.0 <= received.0 + WINDOW_RECORDS
             && self.mono >= flight.fallback_until
             && self.pings.is_near(to)
-            && self.builds.reads(to, READS_PACKED)
             && matches!(append.runs.as_slice(), [run] if run.term == self.raft.term())
             && append.prev.index.next() >= self.window.first();
         let is_stream_empty = received >= flight.streamed;

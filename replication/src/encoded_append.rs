@@ -12,8 +12,6 @@ use gavel_types::{Index, LogRecord, NodeId, Term};
 /// How the records of an append lie in its frames.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Layout {
-    /// In one frame, as they lie in memory.
-    Plain,
     /// In one frame, as differences.
     Packed,
     /// In whole appends of at most this many bytes. They must all be of the sender's term.
@@ -78,7 +76,6 @@ impl EncodedAppend {
         head.set(msg);
         let body = match layout {
             _ if records.len() == 1 => records[0].as_stored(),
-            Layout::Plain => self.bodies.plain_body(records),
             Layout::Packed => self.bodies.body(&mut head, records),
             Layout::Split { frame_bytes_max } => {
                 return self.split(msg, append, records, frame_bytes_max - head.bytes().len());
@@ -174,7 +171,7 @@ mod tests {
                 term,
                 body: Body::Append(append),
             };
-            for layout in [Layout::Plain, Layout::Packed, Layout::Split { frame_bytes_max: 400 }] {
+            for layout in [Layout::Packed, Layout::Split { frame_bytes_max: 400 }] {
                 assert!(!encoded.holds(&msg, &append, layout));
                 encoded.encode(&msg, &append, &records, layout);
                 assert!(encoded.holds(&msg, &append, layout));

@@ -192,8 +192,8 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         is_majority && !connected.is_empty() && !config.witnesses.has(own)
     }
 
-    /// The peers that answer this leader and store nothing. An older build does not say so itself,
-    /// and a peer that receives no records does not know.
+    /// The peers that answer this leader and store nothing. A peer that receives no records
+    /// does not know that itself.
     fn find_stalled_peers(&mut self) -> NodeSet {
         let leads = self.raft.role() == Role::Leader;
         let answering = if leads { self.answering() } else { NodeSet::EMPTY };

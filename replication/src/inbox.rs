@@ -11,7 +11,7 @@
 //! heartbeats are answered; further appends are dropped then, and are sent again.
 //! Not here: the protocol (gavel-raft); proof of death (evidence.rs).
 
-use crate::builds::READS_SUMMARIES;
+use crate::builds::READS;
 use crate::frame::{Frame, Unpacked};
 use crate::links::FromReplicator;
 use crate::members::hear;
@@ -23,7 +23,7 @@ use crate::state::{config_of, is_sound};
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use gavel_contract::{Lane, PEER_FRAME_BYTES_MAX, PeerEvent, Peers, TailArchive, VoteStore};
-use gavel_raft::{Accept, Append, Body, Dropped, Input, Message, NodeSet, Runs, TermRun};
+use gavel_raft::{Accept, Append, Body, Dropped, Input, Message, Runs, TermRun};
 use gavel_types::{Index, Nanos, NodeId, planted};
 
 /// How long a held append delays other frames: less than any heartbeat interval.
@@ -232,12 +232,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         match Note::read(bytes, from, self.raft.id()) {
             Some(Note::Summary(summary)) => self.on_summary(from, summary),
             Some(Note::Hello(hello)) => self.on_hello(from, hello),
-            // Stop treating an older build as being of another history: it sends no summary that
-            // could clear it.
-            Some(Note::Advert(advert)) if advert.reads < READS_SUMMARIES => {
-                self.history.others = self.history.others.without(NodeSet::one(from));
-                self.on_advert(from, &advert);
-            }
             Some(_) if self.history.others.has(from) || self.stands_apart() => {}
             Some(Note::Ask(mark, offset_bytes)) => self.on_ask(from, mark, offset_bytes),
             Some(Note::Part { mark, offset_bytes, file_bytes, config, bytes }) => {
@@ -265,6 +259,10 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     fn on_advert(&mut self, from: NodeId, advert: &Advert) {
+        // Such a member could not read this node's appends, so this node must never lead it.
+        if advert.reads < READS && self.raft.leader() == Some(from) {
+            return self.fail(ReplicatorFault::OlderLeader(from));
+        }
         self.builds.hear(from, *advert);
         self.on_digest(from, advert);
     }

@@ -23,7 +23,6 @@
 //! seen cannot be recognised by that peer.
 //! Source: SAFETY 15.
 
-use crate::builds::READS_SUMMARIES;
 use crate::replicator::Replicator;
 use crate::summary::{Fact, Summary};
 use gavel_contract::{Peers, TailArchive, VoteStore};
@@ -190,7 +189,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     pub(crate) fn is_unchecked(&self, msg: &Message) -> bool {
         self.votes.incarnations.of(msg.from, msg.disk).is_some()
             && self.summaries.of(msg.from).is_none_or(|it| it.incarnation != msg.incarnation.0)
-            && !self.builds.older_than(READS_SUMMARIES).has(msg.from)
     }
 
     /// Bars a member whose data directory is an old copy, and notes the progress of any other.

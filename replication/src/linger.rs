@@ -7,7 +7,6 @@
 //! Limits: a follower believes its leader for [`HEARTBEATS_BELIEVED`] heartbeats.
 //! Not here: how long a journal lingers (gavel-journal).
 
-use crate::builds::READS_PACKED;
 use crate::notes::Note;
 use crate::replicator::Replicator;
 use gavel_contract::{AckRule, CopyRule, Lane, Peers, TailArchive, VoteStore};
@@ -32,7 +31,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             if self.linger.map_or(allows, is_due) {
                 self.on_linger(own, allows);
                 for to in self.raft.config().members().iter() {
-                    if to != own && self.builds.reads(to, READS_PACKED) {
+                    if to != own {
                         let head = Note::Linger(allows).head(own, to);
                         self.peers.send(to, Lane::Stream, head.bytes(), &[]);
                     }

@@ -10,7 +10,6 @@
 //! Not here: what follows from a verdict (fitness.rs).
 //! Source: SAFETY 14, 21.
 
-use crate::builds::READS_PINGS;
 use crate::duty_faults::DutyFaults;
 use crate::health::HealthReport;
 use crate::notes::{Note, Pong};
@@ -196,7 +195,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let faults = self.health.own.found.faults;
         let is_news = core::mem::replace(&mut self.pings.sent_faults, faults) != faults;
         let lane = if is_news { Lane::Stream } else { Lane::Datagram };
-        for node in self.dialled().and(self.builds.reading(READS_PINGS)).iter() {
+        for node in self.dialled().and(self.builds.advertised()).iter() {
             self.peers.send(node, lane, note.head(self.raft.id(), node).bytes(), &[]);
         }
         true

@@ -13,12 +13,11 @@
 //! Not here: the read itself.
 //! Source: Raft thesis 6.4; SAFETY 9.
 
-use crate::builds::READS_PINGS;
 use crate::replicator::Replicator;
 use alloc::sync::Arc;
 use core::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
-use gavel_contract::{AckRule, Peers, TailArchive, VoteStore};
-use gavel_raft::{Input, NodeSet, ReadKind, Role};
+use gavel_contract::{Peers, TailArchive, VoteStore};
+use gavel_raft::{Input, ReadKind, Role};
 use gavel_types::{Index, Nanos, Term, planted};
 
 /// The delay before a refused read index request is repeated.
@@ -133,13 +132,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let ticket = self.reads.handle.0.asked.load(SeqCst);
         let is_idle = ticket == self.reads.answered || self.reads.question.is_some();
         if is_idle || self.mono < self.reads.retry_at || self.has_diverged() {
-            return 0;
-        }
-        // Under a rule weaker than `quorum`, do not ask a leader of an older build: its read index
-        // omits records that were acknowledged before their commit.
-        let current = self.builds.reading(READS_PINGS).or(NodeSet::one(self.raft.id()));
-        if self.promise() < AckRule::Quorum && !self.raft.leader().is_some_and(|it| current.has(it))
-        {
             return 0;
         }
         self.reads.count += 1;

@@ -69,6 +69,8 @@ pub enum ReplicatorFault {
     Contradiction(NodeId),
     /// The log has a version of the matching rules that this node does not support.
     NewerRules(RulesVersion),
+    /// The leader runs a release that is too old to run beside this build.
+    OlderLeader(NodeId),
     /// The log has limits that this node has no memory for.
     LargerLimits { logged: VenueLimits, own: VenueLimits },
     /// This record begins a term under other instruments or conventions than this node has.

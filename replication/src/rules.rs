@@ -22,7 +22,6 @@
 //! Source: SAFETY 6, 7, 22.
 
 use crate::FromReplicator;
-use crate::builds::READS_RULES;
 use crate::control::RuleRefusal;
 use crate::replicator::Replicator;
 use crate::state::ExposedTerms;
@@ -195,9 +194,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let config = raft.config();
         rule.check(self.copies_max()).map_err(RuleRefusal::Bad)?;
-        if let Some(node) = self.builds.reading_less(config.members(), READS_RULES) {
-            return Err(RuleRefusal::OldBuild(node));
-        }
         if rule == CopyRule::MEMORY && !self.versions.logged.has(Feature::MemoryAck) {
             return Err(RuleRefusal::NotUpgraded);
         }

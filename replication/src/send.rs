@@ -12,7 +12,6 @@
 //! the records of this leader's log, or does not leave.
 //! Not here: queues of waiting messages (outbox.rs).
 
-use crate::builds::READS_PACKED;
 use crate::datagram_appends::Route;
 use crate::encoded_append::Layout;
 use crate::frame::{HEAD_BYTES_MAX, Head};
@@ -203,7 +202,6 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
                 let surplus = if planted!(self, DatagramTooLong) { HEAD_BYTES_MAX } else { 0 };
                 Layout::Split { frame_bytes_max: DATAGRAM_BYTES_MAX + surplus }
             }
-            Route::Stream if !self.builds.reads(to, READS_PACKED) => Layout::Plain,
             Route::Stream | Route::OneDatagram => Layout::Packed,
         };
         if !self.outbox.encoded.holds(msg, append, layout) && !self.encode(msg, append, layout) {

@@ -10,7 +10,6 @@
 //! (versions.rs), scrubbing (verify/scrub.rs).
 //! Source: SAFETY 11, 15, 16.
 
-use crate::builds::READS_SUMMARIES;
 use crate::incarnations::Tokens;
 use crate::notes::Note;
 use crate::replicator::Replicator;
@@ -177,7 +176,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
             return;
         }
         let due = core::mem::take(&mut self.summaries.due);
-        for node in due.without(self.builds.older_than(READS_SUMMARIES)).iter() {
+        for node in due.iter() {
             let summary = self.summary_for(node);
             let head = Note::Summary(summary).head(self.raft.id(), node);
             self.peers.send(node, Lane::Stream, head.bytes(), summary.as_bytes());

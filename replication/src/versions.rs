@@ -70,9 +70,6 @@ pub struct LimitsStatus {
     pub lacking: NodeSet,
 }
 
-/// The default of `symbols_max` in builds without the reference data, and in those with it.
-const SYMBOLS_MAX_DEFAULTS: (u32, u32) = (1_024, 16_384);
-
 /// Picks one of two values for each limit.
 #[must_use]
 pub fn each_limit(
@@ -105,16 +102,6 @@ impl Versions {
 
     pub(crate) fn supported(&self) -> Regime {
         self.openings.supported()
-    }
-
-    /// The limits that this node asks for. The default of `symbols_max` rose with the reference
-    /// data, and waits for its rules: a build before them would refuse the log, so none could be
-    /// rolled back.
-    fn wanted_limits(&self) -> VenueLimits {
-        let own = self.supported().limits;
-        let is_default = (self.limits.symbols_max, own.symbols_max) == SYMBOLS_MAX_DEFAULTS;
-        let waits = is_default && !self.next().has(Feature::ReferenceData);
-        if waits { VenueLimits { symbols_max: self.limits.symbols_max, ..own } } else { own }
     }
 
     /// The newest version that this node supports.
@@ -209,7 +196,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         let of =
             |node| self.summaries.of(node).map(|it| VenueLimits::from_stored(it.limits)).or(in_log);
         let theirs = self.other_replicas().iter().filter_map(of);
-        let own = self.versions.wanted_limits();
+        let own = self.versions.supported().limits;
         each_limit(&theirs.fold(own, |all, it| each_limit(&all, &it, u32::min)), &logged, u32::max)
     }
 
@@ -219,7 +206,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     }
 
     pub(crate) fn limits_status(&self) -> LimitsStatus {
-        let own = self.versions.wanted_limits();
+        let own = self.versions.supported().limits;
         let having = self.summaries.nodes(|_, it| own.fit_in(&VenueLimits::from_stored(it.limits)));
         let lacking = self.other_replicas().without(having);
         LimitsStatus { in_force: self.versions.limits, own, lacking }

@@ -146,7 +146,6 @@ pub(crate) async fn monitor(hub: Rc<Hub>, mut joining_file: Option<PathBuf>) {
         let own = status.members.iter().find(|member| member.node == status.node);
         hub.is_learner.set(own.is_some_and(|it| it.role == Role::Learner));
         hub.set_removed(status.superseded || own.is_some_and(|it| it.state == "removed"));
-        hub.service.borrow_mut().set_members_upgraded(status.earlier_build.is_none());
         hub.member.replace(Some(status));
     }
 }

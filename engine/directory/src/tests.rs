@@ -7,7 +7,6 @@ use crate::protobuf::Message;
 use crate::protocol::{Call, HoldRequest, Reply, Request, SessionCursor};
 use crate::random_calls::RandomCalls;
 use crate::reference_model::Reference;
-use crate::validate::puts_into_open_delete;
 use crate::{Bytes, Directory, Error, Quota};
 use gavel_contract::{Machine, Slots};
 use gavel_types::limits::COMMAND_BODY_BYTES;
@@ -157,7 +156,6 @@ fn a_put_behind_a_delete_from_a_key_on_is_no_duplicate() {
     let from_m = DeleteRequest { range_end: Bytes::new([0]), ..DeleteRequest::key("m") };
     let success = vec![Op::Delete(from_m), Op::Put(PutRequest::new("z", "new"))];
     let txn = TxnRequest { success, ..TxnRequest::default() };
-    assert!(puts_into_open_delete(&txn));
     rig.call(Call::Txn(txn)).unwrap();
     rig.restart();
     let z = rig.machine.store.live(&Bytes::new("z")).unwrap();

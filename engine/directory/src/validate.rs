@@ -18,16 +18,10 @@ pub(crate) fn validate(call: &Call) -> Result<(), Error> {
         Call::Put(request) => put(request),
         Call::Delete(request) => key(&request.key),
         Call::Hold(request) => key(&request.key),
-        Call::Txn(request) => txn(request, TXN_OPS_MAX, false).map(drop),
+        Call::Txn(request) => txn(request, TXN_OPS_MAX).map(drop),
         Call::Get(request) => require(request.keys.len() <= BATCH_KEYS_MAX, Error::TooManyKeys),
         _ => Ok(()),
     }
-}
-
-/// True if a valid transaction puts a key that it also deletes by a range without an end. etcd
-/// accepts that, although it refuses every other overlap.
-pub(crate) fn puts_into_open_delete(request: &TxnRequest) -> bool {
-    txn_may_write(request, &mut |span| span.end == [0]) && txn(request, TXN_OPS_MAX, true).is_err()
 }
 
 fn key(key: &[u8]) -> Result<(), Error> {
@@ -64,17 +58,17 @@ impl Writes<'_> {
 }
 
 /// Returns what either branch writes. A nested transaction gets what is left of `ops_max`. Deletes
-/// without an end count only if `is_strict`.
-fn txn(request: &TxnRequest, ops_max: usize, is_strict: bool) -> Result<Writes<'_>, Error> {
+/// without an end do not count: etcd accepts a put into one, and refuses every other overlap.
+fn txn(request: &TxnRequest, ops_max: usize) -> Result<Writes<'_>, Error> {
     let ops = request.compare.len().max(request.success.len()).max(request.failure.len());
     require(ops <= ops_max, Error::TooManyOps)?;
     request.compare.iter().try_for_each(|compare| key(&compare.key))?;
-    let mut writes = branch(&request.success, ops_max - ops, is_strict)?;
-    writes.add(branch(&request.failure, ops_max - ops, is_strict)?);
+    let mut writes = branch(&request.success, ops_max - ops)?;
+    writes.add(branch(&request.failure, ops_max - ops)?);
     Ok(writes)
 }
 
-fn branch(ops: &[Op], ops_max: usize, is_strict: bool) -> Result<Writes<'_>, Error> {
+fn branch(ops: &[Op], ops_max: usize) -> Result<Writes<'_>, Error> {
     let mut all = Writes::default();
     for op in ops {
         let mut own = Writes::default();
@@ -87,9 +81,9 @@ fn branch(ops: &[Op], ops_max: usize, is_strict: bool) -> Result<Writes<'_>, Err
             }
             Op::Delete(request) => {
                 key(&request.key)?;
-                own.deletes.extend(Some(request.span()).filter(|it| is_strict || it.end != [0]));
+                own.deletes.extend(Some(request.span()).filter(|it| it.end != [0]));
             }
-            Op::Txn(request) => own = txn(request, ops_max, is_strict)?,
+            Op::Txn(request) => own = txn(request, ops_max)?,
         }
         let overlaps = all.deletes_a_put_of(&own) || own.deletes_a_put_of(&all);
         require(!overlaps && all.puts.is_disjoint(&own.puts), Error::DuplicateKey)?;

@@ -8,7 +8,6 @@
 //! Not here: carrying the change out (reconcile.rs).
 
 use super::roster::{Roster, RosterEntry, Stage, is_id};
-use crate::builds::READS_NAMES;
 use crate::replicator::Replicator;
 use core::net::SocketAddr;
 use gavel_contract::{Address, CopyRule, MemberRole, Peers, TailArchive, VoteStore};
@@ -35,8 +34,8 @@ pub enum MemberRefusal {
     NotLeader(Option<NodeId>),
     /// The leader is new, or is handing over.
     Busy,
-    /// That node answers heartbeats and has not reported a roster, or cannot read host names.
-    OldBuild(NodeId),
+    /// That node answers heartbeats and has not reported a roster yet.
+    JustConnected(NodeId),
     /// The id is out of range.
     BadId(NodeId),
     /// No node can be reached at this address.
@@ -81,18 +80,13 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         }
         let others = self.answering().without(NodeSet::one(self.raft.id()));
         if let Some(node) = others.iter().find(|node| !self.members.sync.has_report(*node)) {
-            return Err(MemberRefusal::OldBuild(node));
+            return Err(MemberRefusal::JustConnected(node));
         }
         if !self.may_edit_roster() || self.successor.is_some() || !self.is_complete() {
             return Err(MemberRefusal::Busy);
         }
         let config = self.raft.config();
         let roster = changed(&self.members.roster, change, config.members())?;
-        if let Some(node) =
-            self.builds.reading_less(others, READS_NAMES).filter(|_| roster.has_names())
-        {
-            return Err(MemberRefusal::OldBuild(node));
-        }
         // The voters once all pending removals are done, without those that must still catch up.
         let voters_under = |roster: &Roster| {
             let going = roster.nodes(|entry| !entry.stays() || entry.role == MemberRole::Learner);

@@ -107,11 +107,6 @@ impl Roster {
         self.version > RosterVersion::default()
     }
 
-    /// True if a member, past or present, has a host name.
-    pub(crate) fn has_names(&self) -> bool {
-        self.entries().any(|entry| entry.address.ip().is_none() || entry.orders.ip().is_none())
-    }
-
     /// A node's entry.
     #[must_use]
     pub fn entry(&self, node: NodeId) -> Option<&RosterEntry> {

@@ -16,7 +16,6 @@
 //! Not here: fetching and installing the snapshot (../catch_up.rs).
 
 use super::SliceSums;
-use crate::builds::READS_PINGS;
 use crate::links::FromReplicator;
 use crate::notes::Note;
 use crate::replicator::Replicator;
@@ -173,7 +172,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
     /// Sends this node's slice digests to a node of the majority, which locates the difference.
     /// False if none were queued.
     fn send_slices(&mut self, leader: NodeId) -> bool {
-        let right = self.verify.repair.outvoted_by.and(self.builds.reading(READS_PINGS));
+        let right = self.verify.repair.outvoted_by.and(self.builds.advertised());
         let Some(to) = right.iter().max_by_key(|node| *node == leader) else { return false };
         let waiting = self.links.verify.own_slices.waiting();
         for slice in core::iter::from_fn(|| self.links.verify.own_slices.pop()).take(waiting) {

@@ -4,7 +4,6 @@
 //! shadow's counters -> which members have finished, and which found damage.
 //! Not here: reading and repairing (gavel-pipeline, the shadow).
 
-use crate::builds::READS_SUMMARIES;
 use crate::replicator::Replicator;
 use crate::summary::{Fact, Summary};
 use gavel_contract::{Peers, TailArchive, VoteStore};
@@ -168,7 +167,7 @@ impl<P: Peers, V: VoteStore, A: TailArchive> Replicator<P, V, A> {
         };
         let (wanted, own_done) = self.scrubs_for(own);
         let done = self.summaries.nodes(|_, it| it.scrubs_done == wanted);
-        let done = with_own(done.or(self.builds.older_than(READS_SUMMARIES)), own_done == wanted);
+        let done = with_own(done, own_done == wanted);
         ScrubStatus {
             reading: if wanted > 0 { members.without(done) } else { NodeSet::EMPTY },
             found_damage: with_own(

@@ -18,7 +18,7 @@ use crate::etcd::{Header, LeaseId, LockResponse, Op, TxnRequest};
 use crate::limits::{REQUEST_BYTES_MAX, REQUEST_TIMEOUT_MS, TXN_DEPTH_MAX};
 use crate::machine::Notice;
 use crate::protocol::{Call, Forward, Reply, Request, Response};
-use crate::validate::{may_write, puts_into_open_delete, require, validate};
+use crate::validate::{may_write, require, validate};
 use crate::{Bytes, Directory, Error, Quota};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -105,8 +105,6 @@ pub struct Service<L> {
     joining: Joining,
     /// See [`Service::trust_own_copy`].
     is_copy_trusted: bool,
-    /// See [`Service::set_members_upgraded`].
-    are_members_upgraded: bool,
     reads: Reads,
     writes: Writes,
     proposer: Proposer,
@@ -123,7 +121,6 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
             now_ms: now.mono.0 / 1_000_000,
             joining: Joining::default(),
             is_copy_trusted: false,
-            are_members_upgraded: false,
             reads: Reads::default(),
             writes: Writes::new(identity.origin),
             proposer: Proposer::default(),
@@ -153,11 +150,6 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
     /// revision, need not wait.
     pub fn trust_own_copy(&mut self) {
         self.is_copy_trusted = true;
-    }
-
-    /// While false, transactions that older releases would apply differently are refused.
-    pub fn set_members_upgraded(&mut self, are_upgraded: bool) {
-        self.are_members_upgraded = are_upgraded;
     }
 
     /// The quota that this node logs when it leads, and the interval of watches' progress reports.
@@ -209,7 +201,6 @@ impl<L: ReplicatedLog<Machine = Directory> + 'static> Service<L> {
         validate(&request.call)?;
         if let Call::Txn(txn) = &request.call {
             require(txn.depth() <= TXN_DEPTH_MAX, Error::TooManyOps)?;
-            require(self.are_members_upgraded || !puts_into_open_delete(txn), Error::DuplicateKey)?;
         }
         if let Some(is_local) = locality(&request.call) {
             return self.reads.push(caller, request, bytes, is_local && self.serves_own_copy());

@@ -225,7 +225,7 @@ impl Cluster {
         let is_early = rule == CopyRule::MEMORY
             && !RulesVersion(before.matching_rules).has(Feature::MemoryAck);
         let why = why.or(is_early.then_some(RuleRefusal::NotUpgraded));
-        dry(expected, why.or(before.old_build.map(|node| RuleRefusal::OldBuild(NodeId(node)))))
+        dry(expected, why)
     }
 
     fn upgrade(self: &Arc<Self>, dry_run: bool) -> Begun {

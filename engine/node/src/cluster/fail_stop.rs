@@ -71,6 +71,10 @@ fn describe(fault: &ReplicatorFault) -> String {
             "{fault}. A member that cannot write its vote must stop, or it could vote twice. \
              Check the disk, then restart"
         ),
+        ReplicatorFault::OlderLeader(node) => format!(
+            "the primary, node {node}, runs a release that is too old for this build. Go back to \
+             that release here, and upgrade the cluster one release at a time"
+        ),
         ReplicatorFault::NewerRules(version) => format!(
             "the cluster's log has version {version} of the matching rules, which this node does \
              not support. Upgrade it, or raise cluster.matching_rules_max"

@@ -136,12 +136,6 @@ pub struct Status {
     /// The newest version of the matching rules that the member supports.
     #[serde(default)]
     pub matching_rules_max: u32,
-    /// A connected member whose build is too old for operators' commands and rosters.
-    #[serde(default)]
-    pub old_build: Option<u8>,
-    /// A connected member whose build can read fewer formats than this build.
-    #[serde(default)]
-    pub earlier_build: Option<u8>,
     /// True if a newer history has replaced the member's.
     #[serde(default)]
     pub superseded: bool,
@@ -222,9 +216,7 @@ impl Status {
             impaired: status.impairment.map(describe_impairment),
             matching_rules: status.matching_rules.0,
             matching_rules_max: status.matching_rules_max.0,
-            old_build: status.old_build.map(|node| node.0),
             superseded: status.directories.superseded.has(status.node),
-            earlier_build: status.earlier_build.map(|node| node.0),
         }
     }
 }

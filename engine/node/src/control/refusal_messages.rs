@@ -49,11 +49,6 @@ pub(crate) fn rule(why: RuleRefusal) -> String {
             "node {node} does not answer, or lacks the primary's newest matching rules: start it \
              with the new build, or remove it"
         ),
-        RuleRefusal::OldBuild(node) => format!(
-            "node {} runs a build that does not know this command, or has only just connected: \
-             upgrade it first, or try again",
-            node.0
-        ),
     }
 }
 
@@ -61,10 +56,9 @@ pub(crate) fn members(refusal: MemberRefusal) -> String {
     match refusal {
         MemberRefusal::NotLeader(leader) => not_leader(leader),
         MemberRefusal::Busy => format!("the primary is new, or is handing over: {TRY_AGAIN}"),
-        MemberRefusal::OldBuild(node) => format!(
-            "node {node} runs a build that cannot change members or read host names, or has \
-             only just connected: upgrade it first, or {TRY_AGAIN}"
-        ),
+        MemberRefusal::JustConnected(node) => {
+            format!("node {node} has only just connected: {TRY_AGAIN}")
+        }
         MemberRefusal::BadId(node) => {
             format!("{node} is not a node id: ids lie between 1 and {}", NODES_MAX - 1)
         }
