@@ -18,7 +18,8 @@ use gavel_api::model::{
 use gavel_api::model::{AllLimits, KillSwitches, Symbols};
 use gavel_api::model::{Asset, LedgerSummary, TRANSFERS_ROUTE, Transfers};
 use gavel_api::model::{
-    Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueFile,
+    Calendar, Calendars, Firm, Firms, Instrument, Key, Keys, LimitChange, VenueAudit, VenueChange,
+    VenueFile,
 };
 use gavel_api::model::{
     Export, Exposure, Feed, Market, PositionChange, QuoteLimits, ScopedLimit, Split,
@@ -311,7 +312,7 @@ pub(crate) static ROUTES: &[Route] = &[
     })
     .role(Risk),
     change("PATCH /admin/symbols/{symbol}", "Add a symbol, or change its definition", |call| {
-        Ok(Change::DefineSymbol(call.parameter.clone(), call.json()?))
+        venue_routes::change(VenueChange::Definition(call.parameter.clone(), call.json()?))
     })
     .takes::<Definition>(),
     change("POST /admin/symbols/{symbol}/phase", "Move a symbol to a trading phase", |call| {

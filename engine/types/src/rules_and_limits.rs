@@ -167,6 +167,9 @@ pub struct RulesVersion(pub u32);
 impl RulesVersion {
     /// The version of logs that do not record one.
     pub const FIRST: Self = Self(1);
+    /// The oldest version under which a venue can be changed: that of the previous release. Under
+    /// an older one it trades, and can be stopped and upgraded.
+    pub const OLDEST_SUPPORTED: Self = Self(6);
     /// The newest version, used for new records.
     pub const CURRENT: Self = Self(7);
 }

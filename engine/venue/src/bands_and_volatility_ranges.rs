@@ -8,9 +8,7 @@ use crate::{Plan, VenueState, is_signed};
 use gavel_api::model::{self, Instrument, Scalar};
 use gavel_book::SymbolSettings;
 use gavel_config::InvalidField;
-use gavel_types::{
-    AuctionRules, BandAction, Feature, Price, PriceRule, Ranges, RulesVersion, Width,
-};
+use gavel_types::{AuctionRules, BandAction, Price, PriceRule, Ranges, Width};
 
 /// What a halt does to an instrument whose closing auction is extended.
 pub const CLOSE_IS_CUT: &str = " Its day ends without the auction, and its Day orders expire.";
@@ -44,17 +42,15 @@ pub fn parse_width(
     millionths.map(|it| Some(Width::of_millionths(it))).ok_or_else(invalid)
 }
 
-/// The settings with the bands and ranges that `given` names, under the matching rules in force.
+/// The settings with the bands and ranges that `given` names.
 ///
 /// # Errors
-/// If a value is wrong, or needs newer rules.
+/// If a value is wrong.
 pub(crate) fn with_bands(
     old: SymbolSettings,
     given: &Instrument,
-    rules: RulesVersion,
 ) -> Result<SymbolSettings, InvalidField> {
-    let has_ranges = rules.has(Feature::VolatilityAuctions);
-    let auction_rules = with_auction_rules(old.auction_rules, given, rules)?;
+    let auction_rules = with_auction_rules(old.auction_rules, given)?;
     let SymbolSettings { mut bands, mut ranges, .. } = old;
     let edge = |key, text: &Option<Scalar>, kept| match parse_signed(key, text) {
         _ if text.as_ref().is_some_and(|it| means_none(&it.0)) => Ok(None),
@@ -91,23 +87,15 @@ pub(crate) fn with_bands(
         bands.action = if halts { BandAction::Halt } else { BandAction::Reject };
         ranges.interrupts = action == model::BandAction::Auction;
     }
-    if !has_ranges && ranges != Ranges::default() {
-        let what = "in percent, further ranges and auctions need version 5 of the matching rules";
-        return Err(InvalidField::new("band_dynamic", what, "Run `gavel cluster upgrade` first"));
-    }
     let may_call = ranges != Ranges::default() || bands.dynamic != Price(0);
     let lacks_seed = auction_rules.random_end_s != 0 && ranges.seed == 0;
-    if has_ranges && may_call && (bands, ranges) != (old.bands, old.ranges) || lacks_seed {
+    if may_call && (bands, ranges) != (old.bands, old.ranges) || lacks_seed {
         ranges.seed = draw_seed();
     }
     Ok(SymbolSettings { bands, ranges, auction_rules, ..old })
 }
 
-fn with_auction_rules(
-    old: AuctionRules,
-    given: &Instrument,
-    rules: RulesVersion,
-) -> Result<AuctionRules, InvalidField> {
+fn with_auction_rules(old: AuctionRules, given: &Instrument) -> Result<AuctionRules, InvalidField> {
     let price_rule = given.auction_price_rule.map_or(old.price_rule, |rule| match rule {
         model::AuctionPriceRule::Reference => PriceRule::Reference,
         model::AuctionPriceRule::Surplus => PriceRule::Surplus,
@@ -117,14 +105,7 @@ fn with_auction_rules(
         let fix = format!("It must lie between 0 and {CALL_S_MAX}");
         return Err(InvalidField::new("random_end_seconds", format!("is {random_end_s}"), fix));
     }
-    let new = AuctionRules { random_end_s, price_rule, ..old };
-    if new != old && !rules.has(Feature::AuctionRules) {
-        let key =
-            if price_rule == old.price_rule { "random_end_seconds" } else { "auction_price_rule" };
-        let what = "needs version 6 of the matching rules";
-        return Err(InvalidField::new(key, what, "Run `gavel cluster upgrade` first"));
-    }
-    Ok(new)
+    Ok(AuctionRules { random_end_s, price_rule, ..old })
 }
 
 fn draw_seed() -> u64 {
@@ -142,7 +123,7 @@ pub fn seeding(venue: &VenueState) -> Plan {
         let lacks_seed = draws_ends && ranges.seed == 0;
         let has_auctions =
             venue.follows_transitions(*symbol) && venue.calendar_of(*symbol).is_some();
-        if venue.rules.has(Feature::VolatilityAuctions) && lacks_seed && has_auctions {
+        if lacks_seed && has_auctions {
             plan.draft.ranges(bands, &Ranges { seed: draw_seed(), ..*ranges });
             plan.changes.push(format!("Instrument {} gets a secret.", venue.label(*symbol)));
         }

@@ -5,7 +5,7 @@ use gavel_book::Book;
 use gavel_contract::VenueMachine;
 use gavel_session::Sessioned;
 use gavel_types::limits::AUCTION_DELAY_NS_MAX;
-use gavel_types::{BustEntry, CalendarId, Feature, Nanos, SymbolId, TradingDay};
+use gavel_types::{BustEntry, CalendarId, Nanos, SymbolId, TradingDay};
 use std::collections::BTreeMap;
 
 /// For how long the trades of a day's close can be busted at least, although the next day begins.
@@ -55,8 +55,7 @@ impl<'a> BustDays<'a> {
                 .last()
                 .map(|transition| transition.at().0)
         };
-        self.machine.has(Feature::BustWindow)
-            && self.now.0 < trade.time.0 + CLOSE_BUST_NS
+        self.now.0 < trade.time.0 + CLOSE_BUST_NS
             && close().is_some_and(|at| (at..=at + AUCTION_DELAY_NS_MAX).contains(&trade.time.0))
     }
 }

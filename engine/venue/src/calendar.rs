@@ -32,8 +32,6 @@ const PAST_DAYS: u32 = 14;
 const BREAKS_MAX: usize = 8;
 /// Most holidays, most half days, and most special days of one calendar.
 pub(crate) const DATES_MAX: usize = 4_000;
-/// The same before version 6 of the matching rules.
-const FORMER_DATES_MAX: usize = 1_000;
 pub(crate) const DAY_S: u32 = 86_400;
 const WORKDAYS: u8 = 0b001_1111;
 const EPOCH: Date = date(1970, 1, 1);
@@ -102,18 +100,6 @@ impl Rules {
         Self { document, weekdays, day, night, no_night_after, holidays, half_days, special_days }
             .with_night(given)?
             .with_special_days(given)
-    }
-
-    /// The first key that a build without version 6 of the matching rules could not read.
-    pub(crate) fn newer_key(&self) -> Option<&'static str> {
-        let keys = [
-            ("night_before_holidays", self.document.night_before_holidays.is_some()),
-            ("no_night_after", !self.no_night_after.is_empty()),
-            ("holidays", self.holidays.len() > FORMER_DATES_MAX),
-            ("half_days", self.half_days.len() > FORMER_DATES_MAX),
-            ("special_days", self.special_days.len() > FORMER_DATES_MAX),
-        ];
-        keys.into_iter().find_map(|(key, is_set)| is_set.then_some(key))
     }
 
     /// When the trading day with this date closes, or would close if it were one; `None` before

@@ -2,16 +2,17 @@
 //!
 //! Inputs -> outputs: what is in force, and a request -> a draft, and its changes in words.
 //! Invariants: a plan is made for one revision, and is checked as a whole, so two entries may swap
-//! a name or an account.
+//! a name or an account. The matching rules are `RulesVersion::OLDEST_SUPPORTED` or newer.
 //! Not here: the machine's own check of a draft (gavel-session).
 
 mod affected_balances;
 mod affected_orders;
 mod assets_and_reconciliation;
+mod bands;
 mod bust_window;
 mod calendars;
 mod client_keys;
-pub mod define_and_bands_commands;
+mod definition_in_smallest_units;
 mod firms;
 mod fix_sessions;
 mod imbalance_publication;
@@ -29,9 +30,9 @@ mod schedule_renewal;
 mod scoped_limits;
 mod splits_and_positions;
 
+pub use bands::{SymbolPlan, effect_of_bands, plan_bands};
 pub use bust_window::first_bust_day;
 pub use firms::COUNTING;
-pub use instrument_definitions::check_definition;
 pub use node_config_import::{Seed, SeedPlan};
 pub use phases::{PhasePlan, plan_phase};
 pub use quotas::shared_connections;
@@ -42,7 +43,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Instrument, Key, VenueChange, VenueFile, VenueSettings};
 use gavel_config::InvalidField;
 use gavel_session::reference_data::Draft;
-use gavel_types::{CalendarId, Feature, KeyRole, Nanos, RulesVersion, SymbolId, TradingPhase};
+use gavel_types::{CalendarId, Feature, KeyRole, Nanos, SymbolId, TradingPhase};
 use serde_json::Value;
 
 /// Most bytes of a new name.
@@ -96,8 +97,6 @@ pub struct Plan {
     side_effects: Vec<affected_orders::SideEffect>,
     /// The phases that the request itself asks for, until their effects on orders are counted.
     asked_phases: Vec<(SymbolId, TradingPhase)>,
-    /// The matching rules under which the change is planned.
-    rules: RulesVersion,
 }
 
 /// Whether the entries of a request must exist.
@@ -213,6 +212,9 @@ fn planned<'a>(
         VenueChange::CalendarPhase(name, asked) => {
             return planner.calendar_phase(name, asked).map(|()| planner);
         }
+        VenueChange::Definition(word, new) => {
+            return planner.definition(word, new).map(|()| planner);
+        }
         VenueChange::Position(word, new) => return planner.position(word, new).map(|()| planner),
         VenueChange::Reconcile => return Ok(planner.reconcile()),
         VenueChange::Open(asked) => return planner.open(asked).map(|()| planner),
@@ -286,14 +288,13 @@ pub fn arrival(
 
 impl<'a> Planner<'a> {
     fn new(before: &'a VenueState, context: Context, expects: Expects) -> Self {
-        let plan = Plan { rules: before.rules, ..Plan::default() };
         Self {
             before,
             after: before.clone(),
             context,
             expects,
             repeated_references: Vec::new(),
-            plan,
+            plan: Plan::default(),
         }
     }
 

@@ -45,8 +45,8 @@ pub use bands_and_volatility_ranges::{
 };
 pub use bust_days::{BustDays, CLOSE_BUST_NS};
 pub use change_plan::{
-    COUNTING, Context, NAME_BYTES_MAX, PhasePlan, Plan, Seed, SeedPlan, arrival, check_definition,
-    define_and_bands_commands, first_bust_day, plan, plan_ahead, plan_emergency, plan_phase,
+    COUNTING, Context, NAME_BYTES_MAX, PhasePlan, Plan, Seed, SeedPlan, SymbolPlan, arrival,
+    effect_of_bands, first_bust_day, plan, plan_ahead, plan_bands, plan_emergency, plan_phase,
     renewal, shared_connections, tzdata_difference,
 };
 pub use exact_decimal::Amount;

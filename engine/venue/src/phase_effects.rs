@@ -5,7 +5,7 @@
 
 use gavel_book::{Book, SymbolSettings};
 use gavel_types::TradingPhase::{Closed, ClosingAuction, Continuous, Halt, OpeningAuction};
-use gavel_types::{Feature, Price, RulesVersion, SetBands, SymbolId, TradingPhase, Width};
+use gavel_types::{Price, SetBands, SymbolId, TradingPhase, Width};
 use std::fmt;
 
 /// What an answer says of an auction that [may leave orders beyond a range](cancels_beyond_ranges).
@@ -33,17 +33,11 @@ pub struct PhaseEffects {
 impl PhaseEffects {
     /// The effects of moving a symbol to the phase `to`, with or without a new reference price.
     #[must_use]
-    pub fn of(
-        book: &Book,
-        rules: RulesVersion,
-        (symbol, to): (SymbolId, TradingPhase),
-        reference: Option<Price>,
-    ) -> Self {
+    pub fn of(book: &Book, symbol: SymbolId, to: TradingPhase, reference: Option<Price>) -> Self {
         let Some(now) = book.symbol_settings(symbol) else { return Self::default() };
         let from = now.phase.phase;
         let begins_trading = to == Continuous && from != to;
-        let ends_call = to == Closed || to == Halt && !rules.has(Feature::SafePhaseChanges);
-        let uncrosses = begins_trading || from.is_collecting() && ends_call;
+        let uncrosses = begins_trading || from.is_collecting() && to == Closed;
         let ends_day = to == Closed || to == Halt && now.after_call == Some(Closed);
         let mut effects = Self::default();
         if uncrosses {
@@ -51,8 +45,7 @@ impl PhaseEffects {
         }
         if to == Continuous {
             effects.beyond_ranges = orders_beyond_ranges(book, symbol, reference);
-            effects.cancels_rest =
-                begins_trading && now.has_auction && cancels_beyond_ranges(&now, rules);
+            effects.cancels_rest = begins_trading && now.has_auction && cancels_beyond_ranges(&now);
         }
         if begins_trading {
             effects.waiting = book.stops_reached(symbol) + book.all_or_none_filled(symbol);
@@ -114,11 +107,9 @@ impl fmt::Display for PhaseEffects {
 }
 
 /// True if continuous trading cancels the symbol's orders that rest beyond its ranges.
-pub(crate) fn cancels_beyond_ranges(settings: &SymbolSettings, rules: RulesVersion) -> bool {
+pub(crate) fn cancels_beyond_ranges(settings: &SymbolSettings) -> bool {
     let SymbolSettings { bands, ranges, .. } = settings;
-    [ranges.dynamic(bands.dynamic), ranges.fixed] != [Width::ANY; 2]
-        && !ranges.interrupts
-        && rules.has(Feature::RangeEviction)
+    [ranges.dynamic(bands.dynamic), ranges.fixed] != [Width::ANY; 2] && !ranges.interrupts
 }
 
 /// How many orders may trade in a symbol's next uncross. With `drops_close`, its orders for the

@@ -26,23 +26,19 @@ struct Venue {
 
 impl Venue {
     fn founded(configuration: &str, keys: &str) -> Self {
-        Self::founded_under(RulesVersion::CURRENT, configuration, keys)
-    }
-
-    fn founded_under(rules: RulesVersion, configuration: &str, keys: &str) -> Self {
-        let mut venue = Self::started(rules, configuration);
+        let mut venue = Self::started(configuration);
         venue.reload(keys, false);
         venue
     }
 
     /// A venue whose log has no reference data yet.
-    fn started(rules: RulesVersion, configuration: &str) -> Self {
+    fn started(configuration: &str) -> Self {
         let book = if configuration.starts_with("[book]") { "" } else { SMALL };
         let settings = Settings::parse("node.toml", &format!("{book}{configuration}")).unwrap();
         let machine = Sessioned::new(&settings.plan.session, Book::new(&settings.plan.book));
         let sessions_max = settings.plan.session.sessions_max;
         let limits = VenueLimits { sessions_max, ..settings.plan.book.limits() };
-        let regime = Regime { limits, rules };
+        let regime = Regime { limits, rules: RulesVersion::CURRENT };
         let start = AdminStart {
             incarnation: 1,
             configuration: 0,

@@ -172,6 +172,7 @@ documents! {
     }
 
     /// One side of a trade or of a bust. Prices are in units of 10^-9.
+    #[derive(Default)]
     pub struct FixFill {
         /// The record that made the trade or the bust.
         pub index: u64,

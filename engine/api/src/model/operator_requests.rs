@@ -3,7 +3,7 @@
 use super::digest_comparison::Verification;
 use super::instrument::Bands;
 use super::risk_limits::Limits;
-use super::symbol::{Definition, PhaseChange, SymbolSettings};
+use super::symbol::{PhaseChange, SymbolSettings};
 use super::symbol_move::{MoveStatus, SymbolMove};
 use super::venue_controls::{Scope, Target};
 use super::venue_file::VenueChange;
@@ -27,9 +27,7 @@ pub enum Change {
     SetLimits(String, Limits),
     /// Close a session's connection.
     Disconnect(Target),
-    /// Add a symbol, or change its definition. Symbols are named by id or name.
-    DefineSymbol(String, Definition),
-    /// Move a symbol to a trading phase.
+    /// Move a symbol to a trading phase. Symbols are named by id or name.
     SetPhase(String, PhaseChange),
     /// Change a symbol's price bands.
     SetBands(String, Bands),

@@ -420,6 +420,8 @@ pub enum VenueChange {
     Amend(VenueFile),
     /// Change the instrument with this name or id.
     Instrument(String, Box<Instrument>),
+    /// Add or change the instrument with this name or id, by quantities in smallest units.
+    Definition(String, super::Definition),
     /// Split the instrument with this name or id, unless it has a split with this digest of an
     /// Idempotency-Key.
     Split(String, super::Split, Option<String>),

@@ -274,12 +274,6 @@ impl Book {
         })
     }
 
-    /// The result that this definition would have now.
-    #[must_use]
-    pub fn check_definition(&self, definition: &DefineSymbol) -> SteeringResult {
-        self.checked_rules(definition).err().unwrap_or(SteeringResult::Done)
-    }
-
     /// The `nth` for which [`Self::symbol_summary`] gives this symbol.
     #[must_use]
     pub fn symbol_rank(&self, symbol: SymbolId) -> Option<usize> {

@@ -238,7 +238,6 @@ impl Node for Service {
             Change::MassCancel(scope) => control(OperatorAction::MassCancel, scope),
             Change::SetLimits(of, new) => once(&|| self.set_limits(of, new, caller, dry_run)),
             Change::Disconnect(session) => once(&|| self.disconnect(session, dry_run)),
-            Change::DefineSymbol(of, new) => once(&|| self.define_symbol(of, new, caller, dry_run)),
             Change::SetPhase(of, new) => once(&|| self.set_phase(of, new, caller, dry_run)),
             Change::SetBands(of, new) => once(&|| self.set_bands(of, new, caller, dry_run)),
             Change::Venue(change) => once(&|| self.change_venue(change, caller, dry_run)),

@@ -19,7 +19,6 @@ use gavel_io::socket_owner::SocketOwners;
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
 use gavel_pipeline::trades::SymbolNames;
-use gavel_types::SessionUuid;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
@@ -46,8 +45,6 @@ pub(crate) struct Service {
     /// Held during a bust. It has the busts that the shadow may lack, each with its record.
     pub(super) busting: Mutex<Vec<(gavel_types::TrdMatchId, gavel_types::Index)>>,
     pub(super) stops: Mutex<EmergencyControls>,
-    /// The session in which symbols are changed, once there is one.
-    pub(super) session: Mutex<Option<SessionUuid>>,
     pub(super) export: Mutex<Option<Pages>>,
     /// The shadow's last answer about the venue's newest rollback.
     pub(super) rollback: Mutex<Option<Option<gavel_api::model::FixRollback>>>,
@@ -86,7 +83,6 @@ impl Service {
             stopping: Mutex::default(),
             stops: Mutex::default(),
             busting: Mutex::default(),
-            session: Mutex::default(),
             export: Mutex::default(),
             rollback: Mutex::default(),
             sheets: Mutex::default(),

@@ -34,10 +34,10 @@ pub(crate) fn position_max(book: &Book, firm: FirmId, symbol: SymbolId) -> u64 {
     both.into_iter().filter(|it| *it > 0).min().unwrap_or(0)
 }
 
-/// The refusal of a request that needs the reference data, under matching rules without one.
+/// The refusal of a request under matching rules from before the previous release.
 pub(crate) fn old_rules() -> Problem {
-    let detail = "The cluster's matching rules have no reference data of instruments, calendars and \
-                  firms. Once every member runs this build, run `gavel cluster upgrade`.";
+    let detail = "The cluster's matching rules are too old for this request. Once every member runs \
+                  this build, run `gavel cluster upgrade`.";
     Problem::conflict("old_rules", detail)
 }
 

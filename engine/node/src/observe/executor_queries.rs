@@ -8,12 +8,12 @@ use gavel_api::model::{DEPTH_MAX, TRANSFERS_MAX};
 use gavel_book::{Book, Controls, SymbolSettings};
 use gavel_contract::TransferOutcome;
 use gavel_link::{Reader, Writer, ring};
+use gavel_session::Sessioned;
 use gavel_session::reference_data::{ChangeReceipt, ReferenceData};
 use gavel_session::symbol_move::{MoveReceipt, MoveState};
-use gavel_session::{Session, Sessioned};
 use gavel_types::{
-    ClOrdId, DefineSymbol, FirmId, Index, MdLevel, OrderState, Price, Qty, SeqNo, SessionSlot,
-    SessionUuid, SetBands, Side, Stamp, SteeringResult, SymbolId,
+    ClOrdId, FirmId, Index, MdLevel, OrderState, Price, Qty, SeqNo, SessionSlot, SessionUuid,
+    SetBands, Side, Stamp, SymbolId,
 };
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -22,13 +22,10 @@ use std::sync::{Arc, Mutex};
 pub(crate) enum Query {
     Book(SymbolId, u8),
     Order(Owner, ClOrdId),
-    Session(SessionUuid),
     Symbol(SymbolId),
     Firm(FirmId),
     /// Has the executor copy its reference data into [`Queries::copy`], a part in each duty cycle.
     ReferenceData,
-    /// Checks an instrument's definition without applying it.
-    Define(DefineSymbol),
     /// Counts the orders that these bands and ranges would cancel in this phase.
     Bands(SetBands, gavel_types::Ranges, gavel_types::TradingPhase),
     Move(SymbolId),
@@ -89,10 +86,8 @@ pub(crate) struct Answer {
     /// Bids and asks, each with its number of levels.
     pub(crate) sides: Option<[([MdLevel; DEPTH_MAX as usize], usize); 2]>,
     pub(crate) order: Option<OrderState>,
-    pub(crate) session: Option<(SessionSlot, Session)>,
     pub(crate) symbol: Option<(SymbolSettings, MoveState)>,
     pub(crate) firm: Option<Controls>,
-    pub(crate) definition: SteeringResult,
     pub(crate) beyond_bands: u32,
     pub(crate) change: Option<ChangeReceipt>,
     /// The newest transfer, if the outcomes that were asked for are all there.
@@ -172,10 +167,8 @@ impl Responder {
             index: machine.applied(),
             sides: None,
             order: None,
-            session: None,
             symbol: None,
             firm: None,
-            definition: SteeringResult::Done,
             beyond_bands: 0,
             change: None,
             transferred: None,
@@ -198,16 +191,11 @@ impl Responder {
                 });
                 answer.order = slot.and_then(|slot| machine.machine().order_state(slot, cl_ord_id));
             }
-            Query::Session(uuid) => {
-                let slot = machine.slot(&uuid);
-                answer.session = slot.map(|slot| (slot, machine.sessions()[slot.0 as usize]));
-            }
             Query::Symbol(symbol) => {
                 let settings = machine.machine().symbol_settings(symbol);
                 answer.symbol = settings.map(|settings| (settings, machine.move_state(symbol).0));
             }
             Query::Firm(firm) => answer.firm = Some(machine.machine().firm_controls(firm).0),
-            Query::Define(new) => answer.definition = machine.machine().check_definition(&new),
             Query::Bands(bands, ranges, phase) => {
                 answer.beyond_bands =
                     machine.machine().orders_beyond((&bands, &ranges), phase, None);

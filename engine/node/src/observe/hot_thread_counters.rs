@@ -8,7 +8,7 @@ use super::write_times::WriteTimes;
 use crate::cluster::fail_stop::FailStop as Replicating;
 use crate::disk::fail_stop::FailStop as Journaling;
 use gavel_api::histogram::{BATCH, Histogram};
-use gavel_book::{Book, Receipt};
+use gavel_book::Book;
 use gavel_contract::LogStore;
 use gavel_io::clock::SystemClock;
 use gavel_io::tcp::{IngressCounters, TcpIngress};
@@ -222,7 +222,6 @@ impl<S: LogStore> Observer<Journaling<S>> for JournalObserver {
 pub(crate) struct ExecutorSample {
     pub(crate) applied: Index,
     pub(crate) term: Term,
-    pub(crate) receipt: Option<Receipt>,
     pub(crate) change: Option<ChangeReceipt>,
     pub(crate) has_reference_data: bool,
     /// The matching rules in force; 0 until the log names them.
@@ -295,7 +294,6 @@ impl Observer<Executor<Book>> for ExecutorObserver {
         ExecutorSample {
             applied: machine.applied(),
             term: machine.term_runs().last().map_or(Term(0), |run| run.term),
-            receipt: machine.machine().receipt(),
             change: machine.change_receipt(),
             // Until its first AdminStart record, a machine has the build's matching rules, not the
             // log's.

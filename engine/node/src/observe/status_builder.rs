@@ -25,7 +25,7 @@ use gavel_io::clock::SystemClock;
 use gavel_io::peers::{AddressBook, DialResult};
 use gavel_link::Watermark;
 use gavel_pipeline::Handles;
-use gavel_types::{FeedSession, Nanos, NodeId};
+use gavel_types::{FeedSession, Nanos, NodeId, RulesVersion};
 use gavel_venue::VenueState;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -151,6 +151,20 @@ impl Examiner {
         asked
     }
 
+    /// The health issue of a cluster whose matching rules are older than the previous release's.
+    fn outdated_rules(&self) -> Option<HealthIssue> {
+        let rules = self.monitor().readers.executor.last.counts.rules;
+        let is_outdated = (RulesVersion::FIRST..RulesVersion::OLDEST_SUPPORTED).contains(&rules);
+        (is_outdated && self.start.settings.cluster.is_some()).then(|| {
+            let summary = format!(
+                "Under version {rules} of the matching rules, the venue cannot be changed, and its \
+                 calendars are not renewed."
+            );
+            let action = "Once every member runs this build, run `gavel cluster upgrade`.";
+            HealthIssue::new(Severity::Warning, "old_rules", summary, action)
+        })
+    }
+
     /// The status before the health rules are applied. An agent not sampled since `asked` counts as
     /// stalled.
     pub(crate) fn figures(&self, asked: Nanos) -> Status {
@@ -165,6 +179,7 @@ impl Examiner {
         status.issues.extend(facts.of_fix);
         status.issues.extend(self.feed_off().filter(|_| !status.replication.primary));
         status.issues.extend(reload_result::issue());
+        status.issues.extend(self.outdated_rules());
         status.issues.extend(facts.venue_error.map(|why| {
             let summary =
                 format!("The node cannot keep the venue's reference data up to date: {why}");

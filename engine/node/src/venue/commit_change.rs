@@ -16,7 +16,7 @@ use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::reference_data::{ChangeReceipt, ChangeRefusal, Draft};
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REFERENCE_DATA_ROWS_MAX};
-use gavel_types::{Command, Feature, RulesVersion, Stamp, SteeringResult, SymbolId, VenueStep};
+use gavel_types::{Command, RulesVersion, Stamp, SteeringResult, SymbolId, VenueStep};
 use gavel_venue::VenueState;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
@@ -43,12 +43,22 @@ impl ReferenceDataHandle {
         self.monitor().readers.executor.last.counts.rules
     }
 
-    /// True if the rules in force have this feature.
-    pub(crate) fn has(&self, feature: Feature) -> bool {
-        self.rules().has(feature)
+    /// True if the matching rules in force are new enough for every kind of change.
+    pub(crate) fn has_supported_rules(&self) -> bool {
+        self.has_reference_data() && self.rules() >= RulesVersion::OLDEST_SUPPORTED
+    }
+
+    /// Refuses unless this node is the primary, under supported matching rules.
+    pub(crate) fn require_supported_rules(&self) -> Result<(), Problem> {
+        // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
+        if !self.is_primary() || !self.has_supported_rules() {
+            self.require_primary()?;
+        }
+        if self.has_supported_rules() { Ok(()) } else { Err(old_rules()) }
     }
 
     /// Refuses unless this node is the primary, under matching rules that have the reference data.
+    /// That suffices for stops, kill switches and mass cancels, which cannot wait for an upgrade.
     pub(crate) fn require_reference_data(&self) -> Result<(), Problem> {
         self.require_primary()?;
         if self.has_reference_data() { Ok(()) } else { Err(old_rules()) }

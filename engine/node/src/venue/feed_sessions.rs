@@ -33,7 +33,7 @@ impl ReferenceDataHandle {
 
     /// The zone to log at `at`; `None` if the feed is off, or the rules in force take no zone.
     fn feed_zone(&self, at: Nanos) -> Option<FeedZone> {
-        let takes_zone = self.has(Feature::CompleteMarketData);
+        let takes_zone = self.rules().has(Feature::CompleteMarketData);
         let feed = self.start.settings.feed.as_ref().filter(|_| takes_zone)?;
         gavel_venue::feed_zone(&feed.zone, at).ok()
     }

@@ -12,9 +12,7 @@ use gavel_api::model::{Consistency, TRANSFERS_MAX};
 use gavel_api::{Problem, lock};
 use gavel_contract::{Clock, TransferOutcome};
 use gavel_types::limits::TRANSFER_WINDOW_MAX;
-use gavel_types::{
-    Command, Feature, SeqNo, SessionSlot, Stamp, Transfer, TransferField, TransferText,
-};
+use gavel_types::{Command, SeqNo, SessionSlot, Stamp, Transfer, TransferField, TransferText};
 use std::sync::Arc;
 
 const _: () = assert!(TRANSFERS_MAX <= TRANSFER_WINDOW_MAX as usize, "all receipts are kept");
@@ -52,22 +50,6 @@ impl SentTransfer<'_> {
 }
 
 impl ReferenceDataHandle {
-    /// Refuses unless this node is the primary, under matching rules that have the ledger.
-    pub(crate) fn require_ledger(&self) -> Result<(), Problem> {
-        // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
-        if !self.is_primary() || !self.has(Feature::Ledger) {
-            self.require_primary()?;
-        }
-        let detail = "The ledger needs newer matching rules. Run `gavel cluster upgrade`.";
-        self.has(Feature::Ledger).ok_or_else(|| Problem::conflict("old_rules", detail))
-    }
-
-    /// Refuses unless the matching rules have reversals.
-    pub(crate) fn require_corrections(&self) -> Result<(), Problem> {
-        let detail = "A reversal needs newer matching rules. Run `gavel cluster upgrade`.";
-        self.has(Feature::LedgerCorrections).ok_or_else(|| Problem::conflict("old_rules", detail))
-    }
-
     /// Refuses unless the log has this record, which a sender of transfers has seen committed.
     pub(crate) fn require_record(&self, seen: Stamp) -> Result<(), Problem> {
         let ask = || self.query(Query::HoldsRecord(seen), Consistency::Stale);
@@ -114,12 +96,9 @@ impl ReferenceDataHandle {
         let view = || self.monitor().replication(&self.start);
         let began = view();
         let is_deposed = || began.cluster.is_some() && view().term != began.term;
-        let has_texts = self.has(Feature::TransferTexts);
         let mut commands = Vec::with_capacity(asked.len());
         for (nth, sent) in asked.iter().enumerate() {
-            if has_texts {
-                commands.extend(sent.texts(nth.checked_sub(1).map(|at| asked[at])));
-            }
+            commands.extend(sent.texts(nth.checked_sub(1).map(|at| asked[at])));
             let tag = SeqNo(first + nth as u64);
             commands.push(Command::transfer(SessionSlot::NONE, tag, &sent.transfer));
         }

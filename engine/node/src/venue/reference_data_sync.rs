@@ -29,7 +29,7 @@ use gavel_book::Book;
 use gavel_contract::Clock;
 use gavel_session::Sessioned;
 use gavel_session::reference_data::{ChangeReceipt, Draft};
-use gavel_types::{Feature, Nanos, Term};
+use gavel_types::{Nanos, RulesVersion, Term};
 use gavel_venue::{Plan, Seed, SeedPlan, VenueState};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -45,8 +45,7 @@ struct SyncThread {
     authenticator: KeySender,
     /// This node's admin URL, if it is a member and has one.
     url: Option<String>,
-    /// As of the last completed round: (revision, the rules have reference data, this node is
-    /// primary).
+    /// As of the last completed round: (revision, the rules are supported, this node is primary).
     seen: Option<(u64, bool, bool)>,
     /// When the schedules were last checked (UTC).
     renewed: Nanos,
@@ -87,7 +86,7 @@ pub(crate) fn start(
     if keeper.reference_handle.replicator.is_none() {
         // Wait for the first record of this start, which sets the matching rules. The shadow does
         // not run yet, so the executor is asked.
-        wait_briefly(|| keeper.reference_handle.has_reference_data().then_some(()));
+        wait_briefly(|| keeper.reference_handle.has_supported_rules().then_some(()));
         let outcome = keeper.keep(true);
         keeper.report(&outcome);
         wait_briefly(|| keeper.reference_handle.keep_feed().then_some(()));
@@ -127,7 +126,9 @@ impl SyncThread {
         }
         let venue = reference_handle.in_force();
         let now = reference_handle.clock.now().utc;
-        let state = Some((venue.revision, venue.has_reference_data, reference_handle.is_primary()));
+        let is_supported =
+            venue.has_reference_data && venue.rules >= RulesVersion::OLDEST_SUPPORTED;
+        let state = Some((venue.revision, is_supported, reference_handle.is_primary()));
         if now.0.abs_diff(self.renewed.0) >= RENEW_EVERY_NS
             || self.seen.map(|it| it.2) != state.map(|it| it.2)
         {
@@ -202,7 +203,7 @@ impl SyncThread {
 
     fn keep(&mut self, is_fresh: bool) -> Result<(), Problem> {
         let may_log =
-            self.reference_handle.has_reference_data() && self.reference_handle.is_primary();
+            self.reference_handle.has_supported_rules() && self.reference_handle.is_primary();
         let taken = self.take_files(may_log, is_fresh);
         self.note_outlasting_keys(may_log);
         self.compare_zones();
@@ -275,8 +276,8 @@ impl SyncThread {
             reference_handle.in_force(),
             lock(&reference_handle.files).clone(),
         );
-        if venue.settings.is_none() && reference_handle.has(Feature::Quotas) {
-            // At a first start, the cached reference data predates the record that enabled shares.
+        if venue.settings.is_none() && reference_handle.has_supported_rules() {
+            // At a first start, the cached reference data predates the record that names the rules.
             Arc::make_mut(&mut venue).rules = reference_handle.rules();
         }
         let planned = files.plan(start, &venue, is_fresh, reference_handle.clock.now().utc);

@@ -17,8 +17,8 @@ use gavel_config::InvalidField;
 use gavel_session::reference_data::Draft;
 use gavel_types::limits::PRE_CANCELS_MAX;
 use gavel_types::{
-    Account, AccountRange, AssetId, Feature, KillScope, OperatorAction, Ranges, RiskLimits,
-    SetBands, SymbolId, TradingPhase,
+    Account, AccountRange, AssetId, KillScope, OperatorAction, Ranges, RiskLimits, SetBands,
+    SymbolId, TradingPhase,
 };
 use std::collections::BTreeSet;
 
@@ -84,16 +84,10 @@ impl Planner<'_> {
         if before.phase.phase == to {
             return;
         }
-        let closes = to == TradingPhase::Closed;
-        if to == TradingPhase::Continuous
-            || closes && !self.before.rules.has(Feature::SafePhaseChanges)
-        {
-            let after = self.after.symbol_settings(symbol).unwrap_or(before);
-            let cancels_rest =
-                before.has_auction && cancels_beyond_ranges(after, self.before.rules);
-            self.note(Effect::Uncross { symbol, cancels_rest }, self.after.label(symbol), consent);
-        }
         if to == TradingPhase::Continuous {
+            let after = self.after.symbol_settings(symbol).unwrap_or(before);
+            let cancels_rest = before.has_auction && cancels_beyond_ranges(after);
+            self.note(Effect::Uncross { symbol, cancels_rest }, self.after.label(symbol), consent);
             self.note(Effect::Waiting(symbol), self.after.label(symbol), consent);
             self.note(Effect::BeyondRanges(symbol, None), self.after.label(symbol), consent);
         }
@@ -101,7 +95,7 @@ impl Planner<'_> {
             let bands = self.after.symbol_settings(symbol).unwrap_or(before).bands;
             self.note(Effect::CallEnd(bands, to), self.after.label(symbol), consent);
         }
-        if closes {
+        if to == TradingPhase::Closed {
             self.note(Effect::DayEnd(symbol), self.after.label(symbol), consent);
         }
     }
@@ -121,7 +115,7 @@ impl Plan {
     /// busy instrument, or correct an asset that is in use.
     pub fn weigh(mut self, book: &Book) -> Result<Self, Problem> {
         let phases = std::mem::take(&mut self.asked_phases).into_iter();
-        let effects = phases.map(|asked| PhaseEffects::of(book, self.rules, asked, None));
+        let effects = phases.map(|(symbol, to)| PhaseEffects::of(book, symbol, to, None));
         self.changes.extend(effects.reduce(PhaseEffects::plus).map(|it| it.to_string()));
         let repriced = self.repriced();
         let mut room = PRE_CANCELS_MAX;

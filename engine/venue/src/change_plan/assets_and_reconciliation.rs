@@ -10,7 +10,7 @@ use gavel_api::{Problem, model};
 use gavel_book::SymbolSettings;
 use gavel_config::InvalidField;
 use gavel_types::limits::ASSETS_MAX;
-use gavel_types::{Account, Asset, AssetId, Feature, Funding};
+use gavel_types::{Account, Asset, AssetId, Funding};
 
 /// The most assets that one request changes. Matching waits while all orders are read for each.
 const CHANGED_ASSETS_MAX: usize = 4;
@@ -45,7 +45,6 @@ impl Planner<'_> {
         given: &model::Asset,
         place: &EntryLocation,
     ) -> Result<(), InvalidField> {
-        self.require(Feature::Ledger, "name")?;
         let key = if given.rename.is_some() { "rename" } else { "name" };
         let name = given.rename.as_deref().or(given.name.as_deref()).unwrap_or_default();
         let decimals = given.decimals.or(old.map(|it| it.decimals));
@@ -92,7 +91,6 @@ impl Planner<'_> {
         place: &EntryLocation,
     ) -> Result<(), InvalidField> {
         let key = if old.name == new.name { "decimals" } else { "rename" };
-        self.require(Feature::LedgerCorrections, key)?;
         if !self.before.assets.contains(&old) {
             return Err(InvalidField::new("name", "is given twice", "Name each asset once"));
         }
@@ -141,7 +139,6 @@ impl Planner<'_> {
         if self.after.frozen.contains(&account) == is_frozen {
             return Ok(());
         }
-        self.require(Feature::LedgerCorrections, "frozen")?;
         self.plan.draft.freeze(account, is_frozen);
         self.plan.touches_risk = true;
         if is_frozen {

@@ -7,7 +7,7 @@ use super::{EntryLocation, Planner};
 use gavel_api::Problem;
 use gavel_api::model::VenueSettings;
 use gavel_session::reference_data::ReferenceData;
-use gavel_types::{CalendarId, Feature, Nanos, SettingsEntry, TradingDay, TradingPhase};
+use gavel_types::{CalendarId, Nanos, SettingsEntry, TradingDay, TradingPhase};
 
 /// A week, which is well within the past transitions that a schedule keeps.
 const BUST_HOURS_MAX: u32 = 168;
@@ -48,7 +48,6 @@ impl Planner<'_> {
             let fix = format!("The most is {BUST_HOURS_MAX}");
             return Err(place.invalid("bust_hours", format!("is {hours}"), &fix));
         }
-        self.require(Feature::BustWindow, "bust_hours").map_err(|invalid| place.refuse(invalid))?;
         let settings = self.after.settings.get_or_insert_default();
         settings.bust_from_s = cutoff_s(settings, self.context.now);
         settings.bust_hours = hours as u8;

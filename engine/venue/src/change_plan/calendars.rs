@@ -10,9 +10,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Calendar, Listing, Scalar};
 use gavel_config::InvalidField;
 use gavel_types::limits::CALENDARS_MAX;
-use gavel_types::{
-    CalendarId, Feature, Nanos, SymbolId, Table, TradingDay, TradingPhase, Transition,
-};
+use gavel_types::{CalendarId, Nanos, SymbolId, Table, TradingDay, TradingPhase, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The calendars whose present phase changes, each with what its request allows. A renewal has no
@@ -66,18 +64,6 @@ impl Planner<'_> {
         if is_same && !reopens {
             return Ok((id, false));
         }
-        if rules.document.special_days.is_some() && !self.before.rules.has(Feature::SpecialHours) {
-            let what = "needs version 5 of the matching rules";
-            return Err(InvalidField::new(
-                "special_days",
-                what,
-                "Run `gavel cluster upgrade` first",
-            ));
-        }
-        if rules.document.night.is_some() {
-            self.require(Feature::SpecialHours, "night")?;
-        }
-        rules.newer_key().map_or(Ok(()), |key| self.require(Feature::CalendarExceptions, key))?;
         let logged = match old.filter(|(old, _)| old.zone == rules.document.zone) {
             Some((old, transitions)) => {
                 LoggedTransitions::of(&Rules::parse(old)?, transitions, now)?
@@ -90,11 +76,9 @@ impl Planner<'_> {
         let was = old.map_or(&[][..], |(_, transitions)| transitions);
         let new = logged.schedule(&rules, now)?;
         let is_used = self.before.symbols.keys().any(|it| self.before.calendar_id(*it) == id);
-        // Under older rules, an older build may lead next, and it would reopen the day then.
-        let may_reopen = reopens || !is_used || !self.before.rules.has(Feature::SafePhaseChanges);
+        let may_reopen = reopens || !is_used;
         let (transitions, mut remark) = succeed(was, new, now, may_reopen)?;
-        if self.before.rules.has(Feature::VolatilityAuctions) && cuts_extensions(&transitions, now)
-        {
+        if cuts_extensions(&transitions, now) {
             remark += " A day begins as a closing auction ends, so that cannot be extended: if its \
                        price is out of range, it makes no trades.";
         }
@@ -183,11 +167,7 @@ impl Planner<'_> {
     fn end_halted_day(&mut self, symbol: SymbolId, calendar: CalendarId, consent: &Consent) {
         let [old, new] =
             [self.before, &self.after].map(|it| (it.calendar_id(symbol), it.listing(symbol)));
-        if old == new
-            && new.0 == calendar
-            && self.before.rules.has(Feature::SafePhaseChanges)
-            && !self.before.moved.contains(&symbol)
-        {
+        if old == new && new.0 == calendar && !self.before.moved.contains(&symbol) {
             self.plan.draft.phase(symbol, TradingPhase::Closed, None);
             self.plan.draft.phase(symbol, TradingPhase::Halt, None);
             self.note_transition(symbol, TradingPhase::Closed, consent);

@@ -135,8 +135,11 @@ impl Planner<'_> {
 
     /// Revokes a key for good, even if a key file has withdrawn it before.
     pub(super) fn revoke(&mut self, id: u64) {
-        let is_final = self.before.rules.has(Feature::Revocation);
-        self.put_key(ClientKey { is_revoked: true, is_final, ..self.before.keys[&id].clone() });
+        self.put_key(ClientKey {
+            is_revoked: true,
+            is_final: true,
+            ..self.before.keys[&id].clone()
+        });
     }
 
     /// Refuses a new name that another valid key has.
@@ -213,7 +216,7 @@ impl Planner<'_> {
         if let Some(name) = &given.role {
             new.is_custodian = name == "custodian";
             (new.key.identity.role, new.is_gateway) = match new.is_custodian {
-                true => self.require(Feature::Ledger, "role").map(|()| (KeyRole::Read, false))?,
+                true => (KeyRole::Read, false),
                 false => parse_role(name)?,
             };
         }

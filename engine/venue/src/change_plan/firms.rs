@@ -16,8 +16,8 @@ use gavel_book::Controls;
 use gavel_config::{InvalidField, parse_stp};
 use gavel_types::limits::FIRMS_MAX;
 use gavel_types::{
-    Account, AccountRange, Feature, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty,
-    QuotaEntry, RiskLimits, StpInstruction,
+    Account, AccountRange, FirmEntry, FirmId, KillScope, Name, OperatorAction, Qty, QuotaEntry,
+    RiskLimits, StpInstruction,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,7 +61,7 @@ impl Planner<'_> {
                 let accounts = if has_left { lost.clone() } else { new.spans() };
                 self.note(Effect::Cancel(accounts), name.clone(), &granted);
             }
-            if !lost.is_empty() && !has_left && self.before.rules.has(Feature::Revocation) {
+            if !lost.is_empty() && !has_left {
                 let consent = Consent { cancel_orders: one.cancel_orders, ..granted.clone() };
                 self.note(Effect::Disown(lost.clone()), name.clone(), &consent);
             }
@@ -119,11 +119,9 @@ impl Planner<'_> {
         let (range, fees) =
             self.before.firms.get(&id).map(|it| (it.range, it.fees)).unwrap_or_default();
         if new.range != range {
-            self.require(Feature::Ledger, "account_range")?;
             self.plan.draft.range(id, new.range.as_ref());
         }
         if new.fees != fees {
-            self.require(Feature::Ledger, "maker_fee")?;
             self.plan.draft.fees(id, new.fees.as_ref());
         }
         Ok(())

@@ -15,7 +15,7 @@ use crate::time_zone::check_zone;
 use gavel_api::Problem;
 use gavel_api::model::{FixNumbers, FixSession, FixTerms};
 use gavel_config::InvalidField;
-use gavel_types::{Account, Feature, FirmId, FixEntry, KeyRole, SessionUuid, Table};
+use gavel_types::{Account, FirmId, FixEntry, KeyRole, SessionUuid, Table};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Most bytes of a comp id, of a certificate's name and of an account's name.
@@ -97,8 +97,7 @@ impl Planner<'_> {
             );
             return Err(Problem::conflict("orders_live", detail));
         }
-        self.plan.touches_risk |=
-            self.before.rules.has(Feature::EmergencyControls) && self.before.fix[&id].is_controlled;
+        self.plan.touches_risk |= self.before.fix[&id].is_controlled;
         self.plan.draft.remove(Table::Fix, id);
         self.say(format!("FIX session {name} is removed."));
         let absent = self.after.fix.values().filter(|it| it.firm == firm && !it.is_connected);
@@ -254,7 +253,7 @@ impl Planner<'_> {
             FixTerms { definition, ..old.terms.clone() } == new.terms
         };
         let stored = self.after.fix.get(&id).filter(|_| self.before.fix.contains_key(&id));
-        if self.before.rules.has(Feature::Revocation) && stored.is_some_and(is_same_text) {
+        if stored.is_some_and(is_same_text) {
             self.plan.draft.fix_rights(id, &entry);
         } else {
             self.plan.draft.fix_session(id, &entry, &new.text());

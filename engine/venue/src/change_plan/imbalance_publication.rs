@@ -5,7 +5,7 @@ use crate::state_to_documents;
 use gavel_api::Problem;
 use gavel_api::model::VenueSettings;
 use gavel_config::InvalidField;
-use gavel_types::{Feature, Imbalances};
+use gavel_types::Imbalances;
 
 impl Planner<'_> {
     pub(super) fn imbalances(&mut self, given: &VenueSettings) -> Result<(), Problem> {
@@ -22,8 +22,6 @@ impl Planner<'_> {
         if self.after.settings.unwrap_or_default().imbalances.under(rules) == extent {
             return Ok(());
         }
-        self.require(Feature::CompleteMarketData, "imbalances")
-            .map_err(|invalid| place.refuse(invalid))?;
         let settings = self.after.settings.get_or_insert_default();
         // A member that knows only older rules could not read `Full`.
         let is_usual = Imbalances::Usual.under(rules) == extent;

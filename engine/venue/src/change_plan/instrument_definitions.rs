@@ -8,10 +8,9 @@ use crate::value_formats::{digits, parse_price, parse_quantity, parse_signed, pr
 use gavel_api::model::Instrument;
 use gavel_book::SymbolSettings;
 use gavel_config::{InvalidField, QTY_SCALE_MAX, check_symbol, parse_stp, qty_most};
-use gavel_session::reference_data::Draft;
 use gavel_types::{
-    BandAction, Contract, DefineSymbol, Feature, FeedChannel, ITCH_PRICE_MAX, Price, Product, Qty,
-    Ranges, RulesVersion, SetBands, SetPhase, StpInstruction, SymbolId, TickTable, TradingPhase,
+    BandAction, Contract, DefineSymbol, FeedChannel, ITCH_PRICE_MAX, Price, Product, Qty, Ranges,
+    SetBands, SetPhase, StpInstruction, SymbolId, TickTable, TradingPhase,
 };
 
 /// The default `price_max` of a new instrument.
@@ -36,14 +35,6 @@ pub(super) fn channel_words(definition: &DefineSymbol, name: &str) -> String {
         None => " Its market data is on the channel itch.".into(),
         Some(why) => format!(" Its market data is on the channel wide: {why}."),
     }
-}
-
-/// True if every order that fits the old definition fits the new one.
-pub(super) fn keeps_orders(old: &DefineSymbol, new: &DefineSymbol) -> bool {
-    keeps_quantities(old, new)
-        && old.tick == new.tick
-        && new.price_min <= old.price_min
-        && new.price_max >= old.price_max
 }
 
 /// False if no order can stay, whatever its price.
@@ -99,20 +90,6 @@ pub(super) fn definition(
         check(&new, ticks, orders_max, qty_scale)?;
     }
     Ok(new)
-}
-
-/// Drafts a definition, with its product if the matching rules have products.
-pub(super) fn draft_definition(
-    draft: &mut Draft,
-    settings: &SymbolSettings,
-    rules: RulesVersion,
-    may_cancel: bool,
-) {
-    if rules.has(Feature::Products) {
-        draft.specify(&settings.definition, &settings.product, may_cancel);
-    } else {
-        draft.define(&settings.definition, may_cancel);
-    }
 }
 
 /// Rounds a lower bound up and an upper bound down to their ticks.
@@ -255,25 +232,4 @@ pub(super) fn closed(definition: DefineSymbol) -> SymbolSettings {
         after_call: None,
         has_auction: false,
     }
-}
-
-/// Checks a whole definition, in smallest units, as the configuration's are checked. A price bound
-/// that is not `named` in the request need not be a multiple of the tick, and only such a
-/// `price_min` may be 0 or less.
-///
-/// # Errors
-/// A sentence that names the wrong value.
-pub fn check_definition(asked: &DefineSymbol, named: [bool; 2]) -> Result<(), String> {
-    let bounds = [asked.price_min, asked.price_max];
-    let ticks = TickTable::default();
-    let rounded = inwards(bounds, asked.tick, &ticks);
-    let [price_min, price_max] = [0, 1].map(|at| if named[at] { bounds[at] } else { rounded[at] });
-    let asked = DefineSymbol { price_min, price_max, ..*asked };
-    // Only the book knows how many orders must fit beside each other.
-    let checked = if named[0] {
-        check_symbol(&asked, 1, |it| it.to_string())
-    } else {
-        check(&asked, &ticks, 1, 0)
-    };
-    checked.map_err(|InvalidField { key, what, fix }| format!("{key} {what}. {fix}."))
 }

@@ -5,9 +5,7 @@
 
 use super::affected_orders::{Consent, Effect};
 use super::calendars::phase_at;
-use super::instrument_definitions::{
-    channel_words, closed, draft_definition, keeps_orders, keeps_quantities,
-};
+use super::instrument_definitions::{channel_words, closed, keeps_quantities};
 use super::phases::{MAY_BE_EXTENDED, may_be_extended};
 use super::{EntryLocation, Planner, check_name, differences, would_cancel};
 use crate::reference_data_copy::Entry;
@@ -20,8 +18,8 @@ use gavel_config::InvalidField;
 use gavel_session::reference_data::Draft;
 use gavel_types::limits::REFERENCE_DATA_ROWS_MAX;
 use gavel_types::{
-    Asset, Feature, FeedChannel, InstrumentEntry, KillScope, Name, OperatorAction, RiskLimits,
-    SymbolId, Table, TradingPhase,
+    Asset, FeedChannel, InstrumentEntry, KillScope, Name, OperatorAction, RiskLimits, SymbolId,
+    Table, TradingPhase,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -201,14 +199,15 @@ impl Planner<'_> {
         self.check_assets_stay(&base, &new)?;
         let is_delisted =
             entry.listing == Listing::Delisted && old_entry.listing != Listing::Delisted;
-        let keeps =
-            if self.before.rules.has(Feature::Products) { keeps_quantities } else { keeps_orders };
         let is_redefined = (new.definition, new.product) != (base.definition, base.product);
         let reasons = [
             (is_delisted, "delisting ends"),
             (is_relabelled, "a name that passes between instruments would re-label"),
             (assets(&base) != assets(&new), "a change of its assets ends"),
-            (!keeps(&base.definition, &new.definition), "the new definition does not fit"),
+            (
+                !keeps_quantities(&base.definition, &new.definition),
+                "the new definition does not fit",
+            ),
         ];
         let why = reasons.iter().find_map(|(holds, why)| holds.then_some(why));
         let cancels = why.is_some();
@@ -216,7 +215,7 @@ impl Planner<'_> {
         if let Some(why) = why.filter(|_| orders > 0 && !may_cancel) {
             return Err(would_cancel(&format!("{why} its resting orders ({orders})")));
         }
-        let is_many = orders > CANCELS_AT_ONCE_MAX && self.before.rules.has(Feature::BoundedWork);
+        let is_many = orders > CANCELS_AT_ONCE_MAX;
         if is_relabelled && orders > 0 || cancels && is_many && is_redefined {
             cancel_all(&mut self.plan.cancel_first, symbol);
         }
@@ -235,7 +234,7 @@ impl Planner<'_> {
         if entry != old_entry || old.is_none() || lacks_entry {
             self.put_entry(symbol, entry.clone());
         }
-        if is_redefined && orders > 0 && !cancels && self.before.rules.has(Feature::Products) {
+        if is_redefined && orders > 0 && !cancels {
             self.note(Effect::InvalidOrders(new.into()), self.after.label(symbol), consent);
         }
         if (new.bands, new.ranges) != (base.bands, base.ranges) {
@@ -263,7 +262,7 @@ impl Planner<'_> {
         let mut change =
             self.describe(old.as_ref().map(|it| (it, &old_entry)), (&new, &entry), phase);
         change.extend(old.map(|it| self.fate_of_orders(&it, phase, (orders, cancels))));
-        if is_delisted && self.before.rules.has(Feature::SlotReuse) {
+        if is_delisted {
             change += " Its counted positions end.";
         }
         self.say(change);
@@ -290,10 +289,15 @@ impl Planner<'_> {
         Err(InvalidField::new(key, what, fix))
     }
 
-    fn put_definition(&mut self, old: &SymbolSettings, new: &SymbolSettings, may_cancel: bool) {
+    pub(super) fn put_definition(
+        &mut self,
+        old: &SymbolSettings,
+        new: &SymbolSettings,
+        may_cancel: bool,
+    ) {
         let symbol = new.definition.symbol;
         let currency = old.product.contract.currency;
-        draft_definition(&mut self.plan.draft, new, self.before.rules, may_cancel);
+        self.plan.draft.specify(&new.definition, &new.product, may_cancel);
         if new.definition.qty_scale != old.definition.qty_scale {
             self.convert_limits(
                 symbol,
@@ -320,19 +324,13 @@ impl Planner<'_> {
         let (auction, fate) =
             match old.phase.phase.is_collecting() && phase == Some(TradingPhase::Halt) {
                 false => ("", "stay"),
-                true if !self.before.rules.has(Feature::SafePhaseChanges) => {
-                    (" Its auction is uncrossed.", "trade or stay")
-                }
                 true if old.after_call == Some(TradingPhase::Closed) => {
                     (crate::CLOSE_IS_CUT, "expire or stay")
                 }
                 true => (" Its auction is frozen.", "stay"),
             };
         let fate = if cancels && orders > 0 { "are cancelled" } else { fate };
-        let ends_quotes = phase == Some(TradingPhase::Halt)
-            && orders > 0
-            && !cancels
-            && self.before.rules.has(Feature::Quotes);
+        let ends_quotes = phase == Some(TradingPhase::Halt) && orders > 0 && !cancels;
         let quotes = if ends_quotes { " Any quotes among them end." } else { "" };
         format!("{auction}{RESTING} ({orders}) {fate}.{quotes}")
     }
@@ -364,7 +362,7 @@ impl Planner<'_> {
             change += &format!(" It opens with `gavel venue phase --calendar {name} scheduled`.");
         }
         change.extend(has_new_rates.then_some(crate::assets_and_fees::RATES_STAY));
-        if rescales && self.before.rules.has(Feature::Adjustments) {
+        if rescales {
             change += " Its counted positions and its own limits are rounded to the new scale.";
         }
         if self.context.has_feed && was_on != Some(FeedChannel::of(&new.definition, &entry.name)) {

@@ -3,7 +3,7 @@
 
 use super::Planner;
 use gavel_api::{Problem, model};
-use gavel_types::{Feature, Quarantine};
+use gavel_types::Quarantine;
 
 impl Planner<'_> {
     pub(super) fn open(&mut self, asked: &model::Open) -> Result<(), Problem> {
@@ -32,7 +32,7 @@ impl Planner<'_> {
         } else if std::mem::take(&mut self.after.is_closed) {
             self.say(format!("The venue opens{how}."));
             self.plan.draft.open(None, asked.auction);
-        } else if asked.auction && awaits_ledger && self.after.rules.has(Feature::RecoveryHalts) {
+        } else if asked.auction && awaits_ledger {
             self.say("Halted instruments open by auction at `gavel ledger reconcile`.".into());
             self.plan.draft.open(None, true);
         }

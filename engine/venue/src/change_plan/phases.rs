@@ -8,16 +8,17 @@
 //! Not here: what a phase does to orders (phase_effects.rs).
 
 use super::Planner;
+use super::bands::SymbolPlan;
 use super::calendars::phase_at;
-use super::define_and_bands_commands::{SymbolPlan, price_field};
 use crate::reference_data_copy::{VenueState, unknown};
 use crate::{CLOSE_IS_CUT, is_signed, snake_case};
 use gavel_api::Problem;
 use gavel_api::model::{Phase, PhaseChange};
 use gavel_book::SymbolSettings;
+use gavel_config::parse_signed_decimal;
 use gavel_session::reference_data::Draft;
 use gavel_types::TradingPhase::{Closed, ClosingAuction, Continuous, Halt, OpeningAuction};
-use gavel_types::{CalendarId, Feature, Nanos, Price, SetPhase, SymbolId, TradingPhase, Width};
+use gavel_types::{CalendarId, Nanos, Price, SetPhase, SymbolId, TradingPhase, Width};
 use std::collections::BTreeMap;
 
 /// Most instruments that a sentence names.
@@ -47,20 +48,10 @@ impl VenueState {
         self.calendar_named(name).ok_or_else(|| unknown("calendar", name, "venue calendar show"))
     }
 
-    /// True if a request takes an instrument out of a halt or a close, and leaves it to the book
-    /// whether a call comes before continuous trading.
-    fn resumes(&self, request: &PhaseChange, before: &SymbolSettings, to: TradingPhase) -> bool {
-        request.phase == Phase::Scheduled
-            && to == Continuous
-            && matches!(before.phase.phase, Halt | Closed)
-            && self.rules.has(Feature::CalendarHalts)
-    }
-
     /// True if a halted instrument stays so when its calendar reopens.
     fn has_own_halt(&self, symbol: SymbolId) -> bool {
         let is_calendar_halted = self.halted_calendars.contains(&self.calendar_id(symbol));
-        self.rules.has(Feature::CalendarHalts)
-            && (!is_calendar_halted || self.own_halts.contains(&symbol))
+        !is_calendar_halted || self.own_halts.contains(&symbol)
     }
 
     /// The listed instruments that follow the calendar with this name, and trade in this cluster.
@@ -88,7 +79,12 @@ pub fn plan_phase(
     now: Nanos,
 ) -> Result<PhasePlan, Problem> {
     check_auction_flag(request)?;
-    let reference = price_field("reference", &request.reference)?;
+    let reference = request.reference.as_deref().map(parse_signed_decimal).transpose();
+    let reference = reference.map_err(|why| Problem::invalid(format!("reference: {why}.")))?;
+    // This value is reserved for "no price".
+    if reference == Some(Price::NULL) {
+        return Err(Problem::invalid("reference is too large."));
+    }
     if reference.is_some_and(|it| it <= Price(0)) && !is_signed(&before.definition) {
         return Err(Problem::invalid("reference must be above 0."));
     }
@@ -101,7 +97,7 @@ pub fn plan_phase(
              lets that trade, or halt, which does not.",
         ));
     }
-    let resumes = venue.resumes(request, &before, phase);
+    let resumes = is_resumption(request, &before, phase);
     let begins_call = resumes && before.has_auction;
     let follows_calendar = request.phase == Phase::Scheduled && phase == scheduled;
     let from = before.phase.phase;
@@ -131,7 +127,7 @@ pub fn plan_phase(
         draft.phase(symbol, phase, reference);
     }
     // An instrument that is named during its calendar's halt is not reopened with the calendar.
-    let leaves_calendar = venue.rules.has(Feature::CalendarHalts) && !venue.has_own_halt(symbol);
+    let leaves_calendar = !venue.has_own_halt(symbol);
     if leaves_calendar {
         draft.symbol_halt(symbol, true);
     }
@@ -230,7 +226,7 @@ impl Planner<'_> {
         if phase == from || is_closed_by_name && request.phase != Phase::Continuous {
             return None;
         }
-        if venue.resumes(request, before, phase) {
+        if is_resumption(request, before, phase) {
             draft.resume(symbol);
             outcomes.called.extend(before.has_auction.then_some(symbol));
             return Some(if before.has_auction { OpeningAuction } else { phase });
@@ -284,7 +280,7 @@ impl Planner<'_> {
         let venue = self.before;
         let calendar = venue.known_calendar(name)?;
         let was_halted = venue.halted_calendars.contains(&calendar);
-        if was_halted == is_halted || !venue.rules.has(Feature::CalendarHalts) {
+        if was_halted == is_halted {
             return Ok(false);
         }
         symbols.iter().for_each(|symbol| self.mark_own_halt(*symbol, false));
@@ -319,6 +315,14 @@ fn check_auction_flag(request: &PhaseChange) -> Result<(), Problem> {
         return Err(Problem::invalid("auction goes only with the phase scheduled."));
     }
     Ok(())
+}
+
+/// True if a request takes an instrument out of a halt or a close, and leaves it to the book
+/// whether a call comes before continuous trading.
+fn is_resumption(request: &PhaseChange, before: &SymbolSettings, to: TradingPhase) -> bool {
+    request.phase == Phase::Scheduled
+        && to == Continuous
+        && matches!(before.phase.phase, Halt | Closed)
 }
 
 /// The phase that a request means for an instrument whose calendar has the phase `scheduled`.

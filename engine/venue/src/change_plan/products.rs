@@ -19,9 +19,7 @@ use gavel_api::Problem;
 use gavel_api::model::{self, Instrument, Listing};
 use gavel_book::SymbolSettings;
 use gavel_config::InvalidField;
-use gavel_types::{
-    CalendarId, Feature, Nanos, Price, Product, SymbolId, Table, TickRow, TickTable,
-};
+use gavel_types::{CalendarId, Nanos, Price, Product, SymbolId, Table, TickRow, TickTable};
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 
 const TICK_TABLES_MAX: u64 = 256;
@@ -42,7 +40,6 @@ impl Planner<'_> {
 
     fn tick_table(&mut self, given: &model::TickTable) -> Result<(), InvalidField> {
         let name = given.name.as_deref().unwrap_or_default();
-        self.require(Feature::Products, "rows")?;
         check_name("name", name)?;
         if TickTable::built_in(name).is_some() {
             return Err(InvalidField::new(
@@ -193,7 +190,6 @@ impl Planner<'_> {
             product,
             ..old.copied().unwrap_or_else(|| closed(definition))
         };
-        newer_key(&new).map_or(Ok(()), |key| self.require(Feature::Products, key))?;
         let expires = product.contract.expires;
         let is_asked =
             expires != was.contract.expires || self.before.listing(symbol) == Listing::Delisted;
@@ -209,7 +205,7 @@ impl Planner<'_> {
             new.bands.low = new.bands.low.max(Price(0));
             new.bands.high = if new.bands.high > Price(0) { new.bands.high } else { Price::NULL };
         }
-        with_bands(new, given, self.before.rules)
+        with_bands(new, given)
     }
 
     fn ticks(
@@ -247,19 +243,4 @@ impl Planner<'_> {
 
 fn table_named(venue: &VenueState, name: &str) -> Option<(u64, TickTable)> {
     venue.tick_tables.iter().find(|(_, it)| it.name.as_str() == name).map(|(id, it)| (*id, *it))
-}
-
-/// The first key of these settings that needs version 5 of the rules.
-fn newer_key(SymbolSettings { definition, product, .. }: &SymbolSettings) -> Option<&'static str> {
-    let Product { contract, ticks } = product;
-    let keys = [
-        ("ticks", !ticks.rows().is_empty()),
-        ("price_min", is_signed(definition)),
-        ("expires", contract.expires.0 != 0),
-        ("multiplier", contract.multiplier != 0),
-        ("currency", !contract.currency.as_str().is_empty()),
-        ("qty_min", contract.qty_min.0 != 0),
-        ("value_min", contract.value_min != 0),
-    ];
-    keys.into_iter().find_map(|(key, is_set)| is_set.then_some(key))
 }

@@ -5,7 +5,7 @@ use crate::state_to_documents::quote_limits;
 use crate::value_formats::parse_quantity;
 use gavel_api::model::{QuoteLimits, Scalar};
 use gavel_config::InvalidField;
-use gavel_types::{Account, Feature, ProtectionLimits};
+use gavel_types::{Account, ProtectionLimits};
 
 impl Planner<'_> {
     pub(super) fn protect(
@@ -18,7 +18,6 @@ impl Planner<'_> {
         if new == old {
             return Ok(());
         }
-        self.require(Feature::Quotes, "protection")?;
         let fields = differences(Some(&quote_limits(&old)), &quote_limits(&new));
         self.say(format!("The market-maker protection of account {account} changes: {fields}."));
         if super::loosening::loosens_protection(&old, &new) {

@@ -4,13 +4,13 @@
 //! Invariants: a firm that is beyond a quota keeps what it has, and gains nothing.
 //! Not here: the other quotas, which the machine applies to each request.
 
-use super::{EntryLocation, Plan, Planner, differences};
+use super::{Plan, Planner, differences};
 use crate::reference_data_copy::{FirmInForce, VenueState};
 use crate::state_to_documents;
 use gavel_api::Problem;
 use gavel_api::model::{FixSession, FixTerms, Quotas, VenueSettings};
 use gavel_config::InvalidField;
-use gavel_types::{Account, Feature, FirmId, QuotaEntry, ROW_BYTES, Sharing};
+use gavel_types::{Account, FirmId, QuotaEntry, ROW_BYTES, Sharing};
 
 /// Counts what a firm holds of one table.
 type Count = fn(&VenueState, FirmId) -> usize;
@@ -20,7 +20,7 @@ type Count = fn(&VenueState, FirmId) -> usize;
 #[must_use]
 pub fn shared_connections(venue: &VenueState, connections_max: u32) -> Plan {
     let mut plan = Plan::default();
-    let applies = venue.rules.has(Feature::Quotas) && venue.firms.len() > 1;
+    let applies = venue.firms.len() > 1;
     if let Some(mut settings) =
         venue.settings.filter(|it| applies && it.connections_max != connections_max)
     {
@@ -37,8 +37,6 @@ pub fn shared_connections(venue: &VenueState, connections_max: u32) -> Plan {
 impl Planner<'_> {
     pub(super) fn default_quotas(&mut self, given: &VenueSettings) -> Result<(), Problem> {
         let Some(is_on) = given.default_quotas else { return Ok(()) };
-        let place = EntryLocation::new("venue", 0, None::<&str>);
-        self.require(Feature::Quotas, "default_shares").map_err(|invalid| place.refuse(invalid))?;
         let sharing = if is_on { Sharing::On } else { Sharing::Off };
         let settings = self.after.settings.get_or_insert_default();
         if std::mem::replace(&mut settings.sharing, sharing) != sharing {
@@ -55,7 +53,6 @@ impl Planner<'_> {
     pub(super) fn put_quotas(&mut self, id: FirmId, new: &FirmInForce) -> Result<(), InvalidField> {
         let old = self.before.firms.get(&id).map(|it| it.quotas).unwrap_or_default();
         if old != new.quotas {
-            self.require(Feature::Quotas, "shares")?;
             let fields = differences(
                 Some(&state_to_documents::quotas(&old)),
                 &state_to_documents::quotas(&new.quotas),

@@ -10,7 +10,7 @@ use crate::value_formats::{parse_signed, price};
 use gavel_api::model::Instrument;
 use gavel_book::SymbolSettings;
 use gavel_config::InvalidField;
-use gavel_types::{Centre, Feature, Price, Reprice};
+use gavel_types::{Centre, Price, Reprice};
 
 impl Planner<'_> {
     /// The reference price of `given`, unless it repeats the one that was last given. Outside a
@@ -28,7 +28,6 @@ impl Planner<'_> {
             self.repeated_references.extend((!is_present).then_some(symbol));
             return Ok(None);
         }
-        self.require(Feature::GivenReferences, "reference")?;
         if new <= Price(0) && !is_signed(&settings.definition) {
             let what = format!("is {}", price(new));
             return Err(InvalidField::new(

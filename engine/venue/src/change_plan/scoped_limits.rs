@@ -11,7 +11,7 @@ use gavel_api::Problem;
 use gavel_api::model::{Scalar, ScopedLimit, VenueFile};
 use gavel_book::SymbolSettings;
 use gavel_config::InvalidField;
-use gavel_types::{Account, Feature, HolderId, Qty, ScopedLimits, SymbolId, Width};
+use gavel_types::{Account, HolderId, Qty, ScopedLimits, SymbolId, Width};
 use std::collections::BTreeMap;
 
 impl Planner<'_> {
@@ -63,7 +63,6 @@ impl Planner<'_> {
         holder: HolderId,
         given: &ScopedLimit,
     ) -> Result<Option<ScopedLimits>, InvalidField> {
-        self.require(Feature::ScopedLimits, "scoped_limits")?;
         let currency = parse_currency(given.currency.as_deref().unwrap_or_default())?;
         let mut none =
             ScopedLimits { holder, symbol: ScopedLimits::ALL, currency, ..Default::default() };

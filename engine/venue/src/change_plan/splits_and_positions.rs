@@ -11,7 +11,7 @@ use gavel_api::Problem;
 use gavel_api::model::{self, Listing, PositionChange};
 use gavel_book::SymbolSettings;
 use gavel_text::{Separators, plain};
-use gavel_types::{Account, Feature, Name, Price, SetPosition, Split, SplitEntry};
+use gavel_types::{Account, Name, Price, SetPosition, Split, SplitEntry};
 
 impl Planner<'_> {
     /// Plans a split. `key` is a digest of the request's idempotency key.
@@ -37,7 +37,6 @@ impl Planner<'_> {
             return Ok(());
         }
         let place = EntryLocation::new("instrument", 0, Some(word));
-        self.require(Feature::Adjustments, "split").map_err(|invalid| place.refuse(invalid))?;
         if was.product.contract.funding.is_funded() {
             let what = "would leave the balances of a funded instrument in the old units";
             let fix =
@@ -95,7 +94,6 @@ impl Planner<'_> {
         let venue = self.before;
         let place = EntryLocation::new("instrument", 0, Some(word));
         let symbol = defined(venue, word)?.definition.symbol;
-        self.require(Feature::Adjustments, "position").map_err(|invalid| place.refuse(invalid))?;
         let holder = match (asked.account, &asked.firm) {
             (Some(account @ 1..), None) => of_account(Account(account)),
             (None, Some(name)) => of_firm(venue.firm(name)?),

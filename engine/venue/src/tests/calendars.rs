@@ -84,19 +84,6 @@ fn a_special_day_may_be_a_saturday_but_overlaps_no_other() {
 }
 
 #[test]
-fn under_rules_4_longer_hours_reopen_the_day_and_newer_keys_are_refused() {
-    let mut venue = Venue::founded_under(RulesVersion(4), "", "");
-    let hours = "begins = '09:00'\nends = '11:00'";
-    venue.edit(&format!("{hours}\n[[instrument]]\nname = 'GVL1'\ncalendar = 'day'")).unwrap();
-    assert_eq!(venue.phase("GVL1"), Closed);
-    venue.edit("ends = '17:00'").unwrap();
-    assert_eq!(venue.phase("GVL1"), Continuous);
-    for keys in ["night = '21:00-23:00'", "[venue]\nbust_hours = 1"] {
-        assert!(venue.edit(keys).unwrap_err().contains("cluster upgrade"), "{keys}");
-    }
-}
-
-#[test]
 fn fridays_night_begins_monday_and_outlasts_edits_at_the_weekend() {
     let mut venue = Venue::with_hours("begins = '09:00'\nends = '15:00'");
     venue.edit("night = '21:00-02:30'").unwrap();
@@ -203,9 +190,6 @@ fn nights_before_holidays_and_after_named_dates_can_be_left_out() {
     assert_eq!(nights(&venue), [false, true, false, true]);
     venue.pass(13);
     assert_eq!(venue.phase("GVL1"), Closed);
-    let mut old = Venue::founded_under(RulesVersion(5), "", "");
-    let error = old.edit(&format!("{hours}\nnight_before_holidays = false")).unwrap_err();
-    assert!(error.contains("cluster upgrade"), "{error}");
 }
 
 #[test]

@@ -178,8 +178,7 @@ impl Venue {
         let is_listed = venue.listing(symbol) == gavel_api::model::Listing::Listed;
         let to = planned.command.phase;
         let reference = request.reference.is_some().then_some(planned.command.reference);
-        let effects =
-            PhaseEffects::of(self.machine.machine(), venue.rules, (symbol, to), reference);
+        let effects = PhaseEffects::of(self.machine.machine(), symbol, to, reference);
         let may_go_on = planned.remark.contains("extends an auction");
         (is_listed && planned.symbol.is_change).then(|| Answer {
             draft: planned.symbol.draft,

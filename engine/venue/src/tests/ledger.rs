@@ -88,14 +88,12 @@ fn money_changes_hands_only_with_consent() {
 }
 
 #[test]
-fn a_freeze_is_shown_and_needs_the_newest_rules() {
+fn a_freeze_is_shown_until_it_ends() {
     let mut venue = funded();
     assert!(says(&mut venue, "account", "id = 7, frozen = true", "Account 7 is frozen"));
     assert!(venue.shown().contains("frozen = true"));
     assert!(says(&mut venue, "account", "id = 7, frozen = false", "no longer frozen"));
     assert!(!venue.shown().contains("frozen"));
-    let mut old = Venue::founded_under(RulesVersion(5), "", "");
-    assert!(!says(&mut old, "account", "id = 7, frozen = true", "needs newer matching rules"));
 }
 
 #[test]

@@ -45,7 +45,7 @@ impl Venue {
     fn effects(&self, to: TradingPhase, sets_reference: bool) -> String {
         let book = self.machine.machine();
         let reference = sets_reference.then_some(gavel_types::Price(1));
-        PhaseEffects::of(book, RulesVersion::CURRENT, (A, to), reference).to_string()
+        PhaseEffects::of(book, A, to, reference).to_string()
     }
 
     /// Sets A's phase, and returns the remark.

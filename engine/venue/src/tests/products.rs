@@ -177,14 +177,6 @@ fn wrong_terms_are_refused_with_their_cure() {
         let error = venue.apply(&text).unwrap_err();
         assert!(error.contains(part), "{error}");
     }
-    let mut old = venue.in_force();
-    old.rules = gavel_types::RulesVersion(4);
-    let keys =
-        ["ticks = 'rts11-1'", "price_min = 0", "currency = 'EUR'"].map(|it| format!("{A}{it}"));
-    for text in keys.into_iter().chain([HK.into(), limit("collar = '5%'")]) {
-        let change = VenueChange::Apply(toml::from_str(&text).unwrap());
-        assert!(plan(&old, &change, venue.context()).unwrap_err().detail.contains("upgrade"));
-    }
 }
 
 #[test]
@@ -270,4 +262,29 @@ fn new_ticks_wait_for_the_end_of_a_large_uncross() {
     assert_eq!(weigh(&venue).unwrap_err().code, "busy");
     (0..20).for_each(|_| venue.pass(0));
     assert!(weigh(&venue).is_ok());
+}
+
+#[test]
+fn a_definition_in_smallest_units_keeps_the_values_that_it_omits() {
+    let mut venue = Venue::founded("", "");
+    let mut define = |request| {
+        let change = VenueChange::Definition("7".into(), toml::from_str(request).unwrap());
+        let plan = plan(&venue.in_force(), &change, venue.context()).unwrap();
+        venue.commit(&plan);
+        (*venue.in_force().symbol_settings(SymbolId(7)).unwrap(), plan.changes.len())
+    };
+    let (before, _) = define("tick = '1'\nprice_max = '500'\nlot = 5");
+    assert_eq!(before.phase.phase, TradingPhase::Closed);
+    assert_eq!(define("lot = 5").1, 0);
+    let after = define("tick = '0.5'\nqty_scale = 2").0.definition;
+    assert_eq!((after.lot, after.qty_max), (Qty(5), before.definition.qty_max));
+    assert_eq!(after.price_min, before.definition.price_min);
+}
+
+#[test]
+fn a_refusal_of_bands_names_the_keys_of_the_request() {
+    let before = *Venue::founded("", "").in_force().symbol_settings(SymbolId(1)).unwrap();
+    let request = toml::from_str("low = '2'\nhigh = '1'").unwrap();
+    let detail = crate::plan_bands(before, &request).unwrap_err().detail;
+    assert!(detail.starts_with("high (1) would be below low (2)."), "{detail}");
 }

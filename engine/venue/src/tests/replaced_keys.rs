@@ -55,7 +55,7 @@ fn needs_tls(venue: &Venue) -> Vec<bool> {
 #[test]
 fn only_the_keys_of_a_log_from_before_the_reference_data_keep_plain_text() {
     for (since, is_new) in [(Nanos(0), true), (NOON, false)] {
-        let mut venue = Venue::started(RulesVersion::CURRENT, WITH_KEYS);
+        let mut venue = Venue::started(WITH_KEYS);
         let keys = parse_keys("keys.toml", &entry(1, 1), |_| true).unwrap();
         let seed = Seed::new(&venue.settings, &keys);
         let state = (&venue.in_force(), &venue.last);

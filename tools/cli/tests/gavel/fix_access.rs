@@ -5,7 +5,6 @@ use crate::fix_firm::Firm;
 use crate::gavel;
 use crate::venue::{GAVEL, Venue, wait};
 use gavel_api::client::{Client, Credentials};
-use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::gateways::PrivateGateways;
 use std::fs;
 use std::path::Path;
@@ -113,36 +112,15 @@ fn a_reload_ends_the_session_of_a_revoked_certificate_or_fails_and_a_password_ne
 }
 
 #[test]
-fn a_firm_that_gets_an_account_gets_its_fills_without_the_old_firms_names() {
+fn a_disabled_drop_copy_reads_no_fills() {
     let venue = Venue::new();
-    let dir = Some(venue.path("nodes"));
-    let config = Some(venue.path("venue.toml"));
-    let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
-    // Later rules cancel the orders of an account that a firm loses.
-    let rules = "matching_rules_max = 4\n";
-    let cluster = PrivateCluster::start_with(Path::new(GAVEL), &setup, None, rules).unwrap();
-    let firms = "[[firm]]\nname = 'a'\naccounts = [1, 3]\n[[firm]]\nname = 'b'\naccounts = [2]\n";
-    fs::write(venue.path("file.toml"), firms).unwrap();
+    let _node = venue.node("data");
     fs::write(venue.path("password"), "open sesame").unwrap();
-    run(&venue, "venue apply file.toml");
-    for session in ["A --firm a", "B --firm b", "COPY --firm b --drop-copy all"] {
-        run(&venue, &format!("fix add {session} --password-file password"));
-    }
-    let gateways = PrivateGateways::start(Path::new(GAVEL), &cluster, None).unwrap();
-    let [mut a, mut b, mut copy] = ["A", "B", "COPY"].map(Firm::new);
-    [&mut a, &mut b, &mut copy].into_iter().for_each(|it| it.log_on(gateways.0[0].fix, PASSWORD));
-    a.order("11=private-order|453=1|448=private-trader|447=D|452=11|1=3|54=2|38=1|44=10");
-    a.next().has("150=0|448=private-trader");
-    run(&venue, "venue firm change a --remove-accounts 3");
-    run(&venue, "venue firm change b --add-accounts 3");
-    b.order("11=own|1=2|54=1|38=1|44=10");
-    copy.next().has("150=0|11=own");
-    let mut fills = [copy.next().has("150=F"), copy.next().has("150=F")];
-    fills.sort_by_key(|it| it.get(1).to_owned());
-    assert_eq!([fills[0].get(11), fills[1].get(11)], ["own", fills[1].get(37)]);
-    assert!(!format!("{fills:?}").contains("private"), "{fills:?}");
-    run(&venue, "fix change COPY --disable");
-    let node = fs::read_to_string(venue.path("nodes/node-1/admin.url")).unwrap();
+    let run = |line| venue.json(0, &format!("{line} --admin data"));
+    run("venue firm admit b --accounts 2");
+    run("fix add COPY --firm b --drop-copy all --password-file password");
+    run("fix change COPY --disable");
+    let node = fs::read_to_string(venue.path("data/admin.url")).unwrap();
     let node = Client::new(&node, &Credentials::default()).unwrap();
     let page = node.send("GET /admin/fix/sessions/COPY/fills?after=0_end", &[], "").unwrap();
     assert_eq!(page.json().unwrap_err().code, "disabled");

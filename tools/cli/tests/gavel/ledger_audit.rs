@@ -52,7 +52,7 @@ fn node_and_archive_tell_who_sent_each_transfer_and_why() {
 }
 
 /// Copies a folder, and unpacks the files in it that are packed.
-fn unpack(from: &Path, into: &Path) {
+pub(crate) fn unpack(from: &Path, into: &Path) {
     for entry in fs::read_dir(from).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_str().unwrap();

@@ -490,32 +490,23 @@ fn a_poison_record_is_backed_up_and_a_restore_names_the_record_before_it() {
 
 #[test]
 fn funded_instruments_wait_after_the_restore_of_a_cluster_under_older_rules() {
-    const OLD_RULES: &str = "matching_rules_max = 5\n";
     let venue = Venue::new();
+    let old = venue.path("old");
+    fs::create_dir(&old).unwrap();
+    crate::ledger_audit::unpack(&crate::versions::testdata().join("ledger-rules-5"), &old);
     let dir = Some(venue.path("nodes"));
-    let config = Some(venue.path("venue.toml"));
+    let config = Some(old.join("node.toml"));
     let setup = ClusterSetup { nodes: 3, ack: "quorum".into(), dir, config };
-    let mut nodes = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, OLD_RULES).unwrap();
-    for line in [
-        "ledger asset add BTC --decimals 8",
-        "ledger asset add USD --decimals 2",
-        "venue instrument add BTC-USD --tick 1 --lot 1 --base BTC --quote USD",
-        "ledger deposit 1 1000 USD --id dollars",
-    ] {
-        wait(line, || venue.attempt(&format!("{line} --admin {ADMINS}")).0 == 0);
-    }
+    let mut nodes = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, "").unwrap();
     nodes.stop().unwrap();
     for id in 1..=3 {
-        let data = venue.path(&format!("nodes/node-{id}"));
-        fs::rename(&data, venue.path(&format!("dead-{id}"))).unwrap();
-        let config = data.with_extension("toml");
-        fs::write(&config, fs::read_to_string(&config).unwrap().replace(OLD_RULES, "")).unwrap();
+        fs::remove_dir_all(venue.path(&format!("nodes/node-{id}"))).unwrap();
     }
-    venue.json(0, "data restore dead-1 nodes/node-1 --log dead-2 --as-venue --open");
+    venue.json(0, "data restore old/data nodes/node-1 --as-venue --open");
     nodes.addrs().into_iter().for_each(|addr| nodes.restart(addr).unwrap());
     trade(leader(&nodes), A_TRADE);
-    let flags = ["--symbol", "BTC-USD", "--account", "1"];
-    let bid = || trade_with(leader(&nodes), &flags, b"buy 1 @ 10\n").1;
+    let flags = ["--symbol", "BTC-USD", "--account", "2"];
+    let bid = || trade_with(leader(&nodes), &flags, b"buy 1 units @ 10\n").1;
     assert!(bid().contains("rejected"));
     let said = text(&venue, &format!("venue open --auction --admin {ADMINS}"));
     assert!(said.contains("open by auction at `gavel ledger reconcile`"), "{said}");

@@ -2,7 +2,9 @@
 
 use crate::members::{operate, refused, while_trading};
 use crate::rule::{cluster, leader, status, wait};
+use crate::venue::{GAVEL, Venue, trade};
 use crate::{gavel_json, place};
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 
 const OLD: &str = "matching_rules_max = 1\n";
 
@@ -16,12 +18,6 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
     let install = |at, build: &str| {
         let path = data(at).with_extension("toml");
         let text = std::fs::read_to_string(&path).unwrap();
-        // Each build has its own default.
-        let symbols_max = if build == OLD { "symbols_max = 1024" } else { "symbols_max = 16384" };
-        assert!(text.contains("symbols_max"));
-        let lines =
-            text.lines().map(|it| if it.starts_with("symbols_max") { symbols_max } else { it });
-        let text: String = lines.flat_map(|line| [line, "\n"]).collect();
         std::fs::write(path, text.replace(OLD, "") + build).unwrap();
     };
     let addrs = nodes.addrs();
@@ -48,6 +44,8 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
         }
         operate(dir, "verify nodes --wait 30");
         assert_eq!(show().1["code"], "old_rules");
+        let status = gavel_json(dir, &["status", "--admin", "nodes/node-2"]).1;
+        assert!(status.to_string().contains("old_rules"), "{status}");
         // Until the upgrade, a member can be rolled back.
         for build in [OLD, ""] {
             nodes.kill(addrs[0]).unwrap();
@@ -68,6 +66,23 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
     install(0, OLD);
     nodes.restart(addrs[0]).unwrap();
     assert!(wait("the old build refuses", &mut || nodes.ended().unwrap()).starts_with("node 1"));
+}
+
+#[test]
+fn a_cluster_under_rules_from_before_the_previous_release_can_be_stopped_but_not_changed() {
+    let venue = Venue::new();
+    let dir = Some(venue.path("nodes"));
+    let config = Some(venue.path("venue.toml"));
+    let setup = ClusterSetup { nodes: 1, ack: "quorum".into(), dir, config };
+    let rules = "matching_rules_max = 4\n";
+    let nodes = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, rules).unwrap();
+    trade(nodes.addrs()[0], "buy 1 @ 5\n");
+    for change in ["instrument add A --tick 1", "phase 1 halt", "limits 7 --qty-max 5"] {
+        let line = format!("venue {change} --admin nodes/node-1");
+        assert_eq!(venue.attempt(&line).1["code"], "old_rules", "{line}");
+    }
+    let killed = venue.json(0, "venue kill-switch on --venue --admin nodes/node-1");
+    assert_eq!(killed["cancelled"], 1);
 }
 
 #[test]

@@ -97,7 +97,8 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
     let mut truth = Truth::new(&site.plan, site.intents.clone());
     let mut operators =
         [CHANGES, FAULTS].map(|all| Operator::new(&site, args.chosen(all), random.split()));
-    open_ledger(&site, &mut operators[0], &mut parties, &mut random)?;
+    operators[0].list_products()?;
+    parties.admit_custodian(&site, random.split())?;
     let mut rollbacks = args.chosen(ROLLBACKS);
     let mut left = Duration::from_secs(args.seconds);
     let mut disagreements = Vec::new();
@@ -106,7 +107,6 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
         let played = play_round(&mut parties, &mut operators, args.rate, began + left.min(ROUND));
         left = left.saturating_sub(began.elapsed());
         disagreements = played
-            .and_then(|()| open_ledger(&site, &mut operators[0], &mut parties, &mut random))
             .and_then(|()| judge::quiet_point(&site, &mut parties, &mut truth))
             .and_then(|found| {
                 if !found.is_empty() || rollbacks.is_empty() {
@@ -145,16 +145,6 @@ pub(super) fn run(args: &VenueArgs) -> Result<Outcome> {
     });
     output::print(&report, args.json, output::print_fields)?;
     Ok(Outcome::success_if(disagreements.is_empty()))
-}
-
-/// Lists the funded instruments and connects the custodian, once the matching rules allow it.
-fn open_ledger(
-    site: &Site,
-    operator: &mut Operator<'_>,
-    parties: &mut Parties,
-    random: &mut Random,
-) -> Result<()> {
-    if operator.list_products()? { parties.admit_custodian(site, random.split()) } else { Ok(()) }
 }
 
 /// Trades while each operator works on a thread of its own. No situation begins after `until`.

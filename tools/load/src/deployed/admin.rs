@@ -44,7 +44,7 @@ impl Admin {
         Ok(listed.into_iter().map(|symbol| (symbol.id, symbol)).collect())
     }
 
-    /// A symbol's settings; `None` from a node of version 0.2, which lacks the route.
+    /// A symbol's settings; `None` if the venue lacks it.
     pub(super) fn settings(&self, symbol: SymbolId) -> Result<Option<SymbolSettings>> {
         match self.0.read(&format!("symbols/{symbol}")) {
             Err(Problem { status: 404, .. }) => Ok(None),

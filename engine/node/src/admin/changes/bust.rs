@@ -19,7 +19,7 @@ use gavel_history::export::trade_store_scan::Missing;
 use gavel_pipeline::trades::{Cursor, StoredTrades, Trade};
 use gavel_session::Sessioned;
 use gavel_session::reference_data::{ChangeRefusal, Draft};
-use gavel_types::{Feature, Nanos, SteeringResult, TrdMatchId};
+use gavel_types::{Nanos, SteeringResult, TrdMatchId};
 use gavel_venue::{Amount, BustDays};
 
 impl Service {
@@ -29,16 +29,14 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.reference_handle.require_reference_data()?;
+        self.reference_handle.require_supported_rules()?;
         self.reference_handle.catch_up(Consistency::Linearizable)?;
         let trade = self.find_unbusted(TrdMatchId(id))?;
         let mut recent = lock(&self.busting);
         let now = self.clock.now().utc;
         let (draft, centres, stored, applied) =
             self.reference_handle.ask_at_once(move |machine, stored| {
-                let centres = machine
-                    .has(Feature::Adjustments)
-                    .then(|| Centres::of(machine.machine(), trade.symbol));
+                let centres = Centres::of(machine.machine(), trade.symbol);
                 (draft(machine, &trade, now), centres, stored.cloned(), machine.applied())
             })?;
         recent.retain(|(_, index)| *index > applied);
@@ -49,11 +47,8 @@ impl Service {
             trade.symbol_name.as_str(),
             trade.price.decimal()
         );
-        if let Some(centres) = centres {
-            let unseen = Vec::from_iter(recent.iter().map(|(id, _)| *id));
-            summary +=
-                &centres.correct(&trade, (&mut self.trade_store(stored)?, &unseen), &mut draft);
-        }
+        let unseen = Vec::from_iter(recent.iter().map(|(id, _)| *id));
+        summary += &centres.correct(&trade, (&mut self.trade_store(stored)?, &unseen), &mut draft);
         if self.start.settings.feed.is_some()
             && self.reference_handle.in_force().is_former(trade.symbol)
         {
@@ -61,8 +56,6 @@ impl Service {
         }
         if trade.has_money() {
             summary += " Its money and fees go back; an account that has spent them will owe.";
-        }
-        if trade.has_money() && self.reference_handle.has(Feature::LedgerCorrections) {
             summary += " An account that has them on hold loses all its orders, and a reservation \
                         that is open can still be paid out.";
         }
@@ -149,7 +142,7 @@ fn draft(machine: &Sessioned<Book>, trade: &Trade, now: Nanos) -> Result<Draft, 
     })?;
     let mut draft = without_earlier_days(machine, now);
     draft.bust(trade.id, &trade.bust_entry(), &trade.sides, trade.has_money().then_some(&funds));
-    if trade.has_money() && machine.has(Feature::LedgerCorrections) {
+    if trade.has_money() {
         draft.expect_decimals(assets);
     }
     machine.check_change(draft.steps()).map_err(refused)?;

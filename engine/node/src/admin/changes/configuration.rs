@@ -152,7 +152,7 @@ impl Service {
         let planned = files.plan(&self.start, &venue, is_primary, self.clock.now().utc)?;
         let listed = files.keys.iter().map(|key| key.identity.key_id);
         // A standby logs no change, so a reload there withdraws no key of the reference data.
-        let after = if is_primary || !self.reference_handle.has_reference_data() {
+        let after = if is_primary || !self.reference_handle.has_supported_rules() {
             &planned.after
         } else {
             &*venue
@@ -173,7 +173,7 @@ impl Service {
         summary.extend(planned.ignored.iter().chain(&differences).map(|why| format!(" {why}")));
         summary += match (
             &self.cluster.replicator,
-            self.reference_handle.has_reference_data(),
+            self.reference_handle.has_supported_rules(),
             is_primary,
         ) {
             (None, ..) => "",
@@ -205,7 +205,7 @@ impl Service {
                 );
             }
             _ if !outlasting.is_empty()
-                && self.reference_handle.has_reference_data()
+                && self.reference_handle.has_supported_rules()
                 && self.reference_handle.is_primary() =>
             {
                 event!(
@@ -221,7 +221,8 @@ impl Service {
                 "{count} keys are read from {path}. Connections whose key is gone or may do less \
                  are ended. Other changes, except in [admin] and the cluster key, are read at the \
                  next start.{}",
-                if self.reference_handle.has_reference_data() && !self.reference_handle.is_primary()
+                if self.reference_handle.has_supported_rules()
+                    && !self.reference_handle.is_primary()
                 {
                     STANDBY
                 } else {

@@ -78,12 +78,11 @@ impl Service {
     /// `None` if the shadow does not answer within `wait`.
     fn phase_effects(&self, asked: &SetPhase, wait: Duration) -> Option<PhaseEffects> {
         let SetPhase { symbol, phase, reference, .. } = *asked;
-        let rules = self.reference_handle.rules();
         let counted = self.reference_handle.ask_within(wait, move |machine, _| {
             PhaseEffects::of(
                 machine.machine(),
-                rules,
-                (symbol, phase),
+                symbol,
+                phase,
                 Some(reference).filter(|it| *it != Price::NULL),
             )
         });
@@ -92,9 +91,6 @@ impl Service {
 
     /// Fails if the machine would refuse a draft now. It passes if the shadow is behind.
     pub(super) fn preview_refusal(&self, draft: &Draft) -> Result<(), Problem> {
-        if !self.reference_handle.has_reference_data() {
-            return Ok(());
-        }
         let steps = draft.steps().to_vec();
         let checked = self
             .reference_handle

@@ -45,7 +45,7 @@ impl Service {
             };
             return Err(Problem::conflict("other_copy", detail));
         }
-        self.reference_handle.require_ledger()?;
+        self.reference_handle.require_supported_rules()?;
         let asked = &with_known_assets(asked, &self.reference_handle.in_force());
         if let Some(position) = &asked.after {
             self.reference_handle.require_record(parse_position(position)?)?;
@@ -53,9 +53,6 @@ impl Service {
         let note = caller.note("");
         let read = Vec::from_iter(asked.transfers.iter().map(|it| read(it, asked.reenter, &note)));
         let valid = Vec::from_iter(read.iter().flatten());
-        if valid.iter().any(|it| it.transfer.is_reversal()) {
-            self.reference_handle.require_corrections()?;
-        }
         let transfers = Vec::from_iter(valid.iter().map(|it| it.transfer));
         let mut applied = Applied { dry_run_id: asked.continues.clone(), ..Applied::default() };
         let outcomes = self.decide_on(&valid, dry_run, &mut applied)?;

@@ -8,7 +8,6 @@ mod bust_reference_prices;
 mod configuration;
 mod dry_run_counts;
 mod ledger_transfers;
-mod legacy_records;
 mod outdated_venue_file;
 mod reference_data;
 mod risk_controls;

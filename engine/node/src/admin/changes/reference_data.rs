@@ -22,7 +22,6 @@ use gavel_api::model::{Applied, Consistency, Note, VenueChange};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::reference_data::{ChangeRefusal, ReferenceData};
-use gavel_types::Feature;
 use gavel_venue::{Plan, VenueState};
 use std::sync::{Arc, MutexGuard};
 
@@ -46,7 +45,8 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.reference_handle.require_reference_data()?;
+        self.reference_handle.require_primary()?;
+        self.reference_handle.require_supported_rules()?;
         if self.reference_handle.in_force().settings.is_none() && !self.goes_ahead(change) {
             self.reference_handle.keep(None)?;
         }
@@ -70,11 +70,15 @@ impl Service {
                 lock(&self.stops).check(&plan.draft, &after, caller.received())?;
             }
 
-            let mut summary = summary(&plan, change, &venue);
+            let mut summary = summary(&plan, change);
             if let Some(count @ 1..) = cancelled_ahead {
                 summary += &format!(" Orders that were cancelled ahead of it: {count}.");
             }
             let mut applied = Applied::new(!plan.changes.is_empty(), &summary);
+            if let VenueChange::Definition(word, _) = change {
+                let settings = after.symbol_settings(venue.symbol(word)?);
+                applied.symbol = settings.map(|it| self.document(it));
+            }
             if !applied.changed || dry_run {
                 drop(emergency_lock);
                 if used_shadow {
@@ -244,7 +248,7 @@ fn require_founded(venue: &VenueState) -> Result<(), Problem> {
     venue.settings.map(drop).ok_or_else(|| Problem::conflict("busy", detail))
 }
 
-fn summary(plan: &Plan, change: &VenueChange, venue: &VenueState) -> String {
+fn summary(plan: &Plan, change: &VenueChange) -> String {
     let mut summary = match &plan.changes[..] {
         [] => plan.why_unchanged.clone().unwrap_or_else(|| "The venue is as requested.".into()),
         [only] => only.clone(),
@@ -265,13 +269,6 @@ fn summary(plan: &Plan, change: &VenueChange, venue: &VenueState) -> String {
     if let Some(last) = plan.expired.last() {
         let count = plan.expired.len();
         summary += &format!(" Expired contracts are passed over: {count}, the last being {last}.");
-    }
-    if matches!(change, VenueChange::Revoke(_))
-        && plan.changes.is_empty()
-        && !venue.rules.has(Feature::Revocation)
-    {
-        summary += " If a key file has withdrawn the key, that file can bring it back: revoke it \
-                    again after `gavel cluster upgrade`.";
     }
     summary
 }

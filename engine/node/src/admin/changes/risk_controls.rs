@@ -60,7 +60,7 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.require_writable()?;
+        self.reference_handle.require_reference_data()?;
         if action == OperatorAction::Release {
             // Releasing a kill switch that is not active is skipped, so first make sure that this
             // node's view of the switches is current.
@@ -110,7 +110,8 @@ impl Service {
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         let limits = parse_limits(limits)?;
-        self.require_writable()?;
+        self.reference_handle.require_primary()?;
+        self.reference_handle.require_supported_rules()?;
         if limits == RiskLimits::default() {
             // Removing limits that do not exist is skipped, so first make sure that this node's
             // view of the limits is current.
@@ -167,10 +168,7 @@ impl Service {
     fn look_up_scope(&self, scope: &Scope) -> Result<Venue, Problem> {
         self.examiner.look_up(match scope {
             Scope::Venue {} => Selection::Venue,
-            Scope::Firm { target } => {
-                self.reference_handle.require_reference_data()?;
-                Selection::Firm(self.reference_handle.firm_id(target)?)
-            }
+            Scope::Firm { target } => Selection::Firm(self.reference_handle.firm_id(target)?),
             Scope::Member { target } => Selection::Account(Account(target.get())),
             Scope::Session { target } => return self.look_up_session(&target.to_string()),
             Scope::Symbol { target } => Selection::Symbol(self.symbol_named(target)?),
@@ -207,7 +205,7 @@ impl Service {
             .reference_handle
             .in_force()
             .expected_session(word)
-            .filter(|_| self.reference_handle.has(Feature::EmergencyControls));
+            .filter(|_| self.reference_handle.rules().has(Feature::EmergencyControls));
         let absent = |id| Session { id, slot: SessionSlot::NONE.0, ..Session::default() };
         venue.sessions.extend(expected.map(|uuid| absent(uuid.to_string())));
         Ok(venue)
@@ -221,21 +219,16 @@ impl Service {
         limits: RiskLimits,
         note: &Note,
     ) -> Result<Done, Problem> {
-        Ok(if self.reference_handle.has_reference_data() {
-            let mut draft = Draft::default();
-            match found.session {
-                Some(session) => draft.session_control(session, action, limits),
-                None if found.is_firm => draft.firm_control(FirmId(found.target), action, limits),
-                None => draft.control((found.scope, found.target), action, limits),
-            };
-            self.reference_handle.count_first(&draft, found.venue_orders, note)?;
-            let receipt = self.reference_handle.commit(&draft, None, note)?;
-            receipt.outcome.map_err(|why| refusal(why, &self.reference_handle.in_force()))?;
-            Done { index: receipt.stamp.index.0, cancelled: self.reference_handle.finish(receipt) }
-        } else {
-            let receipt = self.log_control((found.scope, found.target), action, limits)?;
-            Done { index: receipt.stamp.index.0, cancelled: Some(receipt.cancelled.into()) }
-        })
+        let mut draft = Draft::default();
+        match found.session {
+            Some(session) => draft.session_control(session, action, limits),
+            None if found.is_firm => draft.firm_control(FirmId(found.target), action, limits),
+            None => draft.control((found.scope, found.target), action, limits),
+        };
+        self.reference_handle.count_first(&draft, found.venue_orders, note)?;
+        let receipt = self.reference_handle.commit(&draft, None, note)?;
+        receipt.outcome.map_err(|why| refusal(why, &self.reference_handle.in_force()))?;
+        Ok(Done { index: receipt.stamp.index.0, cancelled: self.reference_handle.finish(receipt) })
     }
 
     fn remark_on(&self, scope: &Scope) -> Option<String> {
@@ -275,7 +268,7 @@ impl Service {
                 let uuid = gavel_config::parse_sessions(std::slice::from_ref(&found.id)).ok();
                 session = uuid
                     .and_then(|mut it| it.pop())
-                    .filter(|_| self.reference_handle.has(Feature::EmergencyControls));
+                    .filter(|_| self.reference_handle.rules().has(Feature::EmergencyControls));
                 (
                     KillScope::Session,
                     found.slot,

@@ -6,6 +6,7 @@
 //! Not here: the order of steps across two clusters (`gavel directory symbols move`).
 
 use crate::admin::service::Service;
+use crate::observe::api_conversions::old_rules;
 use crate::observe::executor_queries::Query;
 use crate::observe::symbol_move_export::Pages;
 use crate::poll_with_deadline::wait_briefly;
@@ -35,6 +36,10 @@ impl Service {
         // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
         if !self.reference_handle.is_primary() {
             self.reference_handle.require_primary()?;
+        }
+        // A move that is under way can end under any rules.
+        if matches!(asked.step, MoveAction::Freeze | MoveAction::Import) {
+            self.reference_handle.require_supported_rules()?;
         }
         let symbol = SymbolId(asked.symbol);
         let mut changed = false;
@@ -193,11 +198,6 @@ impl Service {
         Owners::of(&commands).check(&self.reference_handle.in_force(), is_sent)?;
         Ok(commands)
     }
-}
-
-fn old_rules() -> Problem {
-    let detail = "Moves need version 3 of the matching rules. Run `gavel cluster upgrade`.";
-    Problem::conflict("old_rules", detail)
 }
 
 fn refusal(why: MoveRefusal, command: &MoveCommand, symbol: &str) -> Problem {

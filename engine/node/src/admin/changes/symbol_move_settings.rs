@@ -2,7 +2,7 @@
 //! clusters must agree on them, except on the *entry*: the symbol's name, calendar and state.
 //!
 //! Invariants: a symbol whose name and trading hours come from the configuration is sent without an
-//! entry, so it can move to and from clusters of older builds, which have no reference data.
+//! entry, and takes those of the target's configuration.
 
 use crate::admin::service::Service;
 use crate::observe::api_conversions::position_max;
@@ -14,7 +14,7 @@ use gavel_api::model::{Calendar, Consistency, Instrument, Note, SymbolCopy, Symb
 use gavel_api::{Problem, lock};
 use gavel_book::{Holder, SymbolSettings, moves_guards, moves_protected_orders};
 use gavel_contract::Clock;
-use gavel_types::{Feature, FirmId, MoveCommand, SymbolId};
+use gavel_types::{FirmId, MoveCommand, SymbolId};
 use gavel_venue::{FIRM_SETTING, Owners, Seed, is_signed, product_terms, snake_case};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,7 +27,7 @@ const CALENDAR: &str = "calendar ";
 /// The setting with a symbol's tick table and contract, which the rows of a move do not carry.
 const PRODUCT: &str = "the instrument's ticks and contract";
 
-/// The setting of a move that older rules would damage. An older build refuses it as unknown.
+/// The setting of a move that older rules would damage. A target of 0.5.0 checks it.
 const RULES: &str = "version 5 of the matching rules";
 
 /// The same for a move that brings protected orders.
@@ -140,14 +140,6 @@ impl Service {
         symbol: SymbolId,
         copy: &SymbolCopy,
     ) -> Result<(), Problem> {
-        for (rules, feature) in [(RULES, Feature::Products), (QUOTE_RULES, Feature::Quotes)] {
-            if copy.settings.contains_key(rules) && !self.reference_handle.has(feature) {
-                let detail = format!(
-                    "The instrument needs {rules}. Run `gavel cluster upgrade` at the target."
-                );
-                return Err(Problem::conflict("old_rules", detail));
-            }
-        }
         self.compare_product(symbol, copy)?;
         let mut limits = self.reference_handle.in_force().scoped_terms(symbol, None);
         let is_left = |name: &str| ![ENTRY, PRODUCT, RULES, QUOTE_RULES].contains(&name);

@@ -1,28 +1,24 @@
-//! A symbol's definition, trading phase and price bands.
+//! An instrument's trading phase and price bands. Both are planned from the executor's row of that
+//! instrument, so that a halt waits neither for the shadow nor for a copy of the whole venue.
 //!
 //! Invariants: a setting that a request leaves out keeps its committed value. Success is reported
 //! only once the committed settings show the change.
 //! Not here: what a request means (gavel-venue).
 
-use super::legacy_records::SymbolCommand;
 use crate::admin::service::Service;
 use crate::observe::api_conversions::{definition, price};
 use crate::observe::executor_queries::Query;
 use crate::venue::commit_change::{UNFINISHED, not_listed, refusal};
 use gavel_admin::Caller;
 use gavel_api::Problem;
-use gavel_api::model::{
-    self, Applied, Bands, Consistency, Definition, Listing, Note, Phase, PhaseChange,
-};
+use gavel_api::model::{self, Applied, Bands, Consistency, Listing, Note, Phase, PhaseChange};
 use gavel_book::SymbolSettings;
 use gavel_contract::Clock;
 use gavel_session::symbol_move::MoveState;
-use gavel_types::{Feature, Price, Product, SteeringResult, SymbolId};
-use gavel_venue::define_and_bands_commands::{self, SymbolPlan};
-use gavel_venue::{PhasePlan, VenueState, past_split, quantity, shown_product, snake_case};
-
-const INVALID_ORDERS: &str = "The symbol has resting orders that the definition does not fit. Cancel them \
-                       first, or use `gavel venue instrument change --cancel-orders`.";
+use gavel_types::{Price, Product};
+use gavel_venue::{
+    PhasePlan, SymbolPlan, VenueState, past_split, quantity, shown_product, snake_case,
+};
 
 impl Service {
     pub(in crate::admin) fn read_symbol(
@@ -36,52 +32,6 @@ impl Service {
         Ok(self.document(&found.ok_or_else(|| VenueState::unknown_symbol(name))?.0))
     }
 
-    pub(in crate::admin) fn define_symbol(
-        &self,
-        name: &str,
-        new: &Definition,
-        caller: &Caller,
-        dry_run: bool,
-    ) -> Result<Applied, Problem> {
-        let symbol = self.reference_handle.symbol_id(name).map_err(|mut unknown| {
-            if unknown.status == 404 {
-                unknown.detail +=
-                    " To add one, give it a number, or use `gavel venue instrument add`.";
-            }
-            unknown
-        })?;
-        let before = self.settings_to_change(symbol)?;
-        let plan = define_and_bands_commands::plan_definition(
-            symbol,
-            before,
-            new,
-            self.reference_handle.rules(),
-        )?;
-        self.check_against_book(&plan.after)?;
-        let definition = plan.after.definition;
-        let is_in_force = |now: &SymbolSettings| now.definition == definition;
-        self.change_symbol(&plan, SymbolCommand::Define(definition), is_in_force, caller, dry_run)
-    }
-
-    /// Fails if the book would refuse a definition, or if a resting order does not fit it.
-    fn check_against_book(&self, settings: &SymbolSettings) -> Result<(), Problem> {
-        let SymbolSettings { definition, product, .. } = *settings;
-        let result =
-            self.reference_handle.query(Query::Define(definition), Consistency::Stale)?.definition;
-        if result != SteeringResult::OrdersLive || !self.reference_handle.has(Feature::Products) {
-            return check(result);
-        }
-        match self
-            .reference_handle
-            .ask(move |it| it.machine().invalid_orders(&definition, &product))?
-        {
-            0 => Ok(()),
-            count => {
-                Err(Problem::conflict("orders_live", format!("{INVALID_ORDERS} They are {count}.")))
-            }
-        }
-    }
-
     pub(in crate::admin) fn set_phase(
         &self,
         name: &str,
@@ -89,8 +39,7 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let before = self.settings_to_change(self.reference_handle.symbol_id(name)?)?;
-        let before = before.ok_or_else(|| VenueState::unknown_symbol(name))?;
+        let before = self.settings_to_change(name)?;
         let symbol = before.definition.symbol;
         let venue = self.reference_handle.in_force();
         let PhasePlan { symbol: plan, command, mut remark } =
@@ -113,8 +62,7 @@ impl Service {
                 || now.after_call == Some(command.phase)
                 || needs_no_call
         };
-        let logged = SymbolCommand::Phase(command);
-        let applied = self.change_symbol(&plan, logged, is_in_force, caller, dry_run)?;
+        let applied = self.change_symbol(&plan, is_in_force, caller, dry_run)?;
         Ok(Applied { summary: applied.summary + &remark, ..applied })
     }
 
@@ -125,10 +73,8 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        let before = self.settings_to_change(self.reference_handle.symbol_id(name)?)?;
-        let before = before.ok_or_else(|| VenueState::unknown_symbol(name))?;
-        let plan =
-            define_and_bands_commands::plan_bands(before, new, self.reference_handle.rules())?;
+        let before = self.settings_to_change(name)?;
+        let plan = gavel_venue::plan_bands(before, new)?;
         let SymbolSettings { bands, ranges, auction_rules, .. } = plan.after;
         // The executor counts the orders, so that bands can be set while the shadow is behind.
         let orders_beyond = if (bands, ranges) == (before.bands, before.ranges) {
@@ -137,26 +83,27 @@ impl Service {
             let query = Query::Bands(bands, ranges, before.phase.phase);
             self.reference_handle.query(query, Consistency::Stale)?.beyond_bands
         };
-        let effect = define_and_bands_commands::effect_of_bands(new, orders_beyond)?;
+        let effect = gavel_venue::effect_of_bands(new, orders_beyond)?;
         let is_in_force = |now: &SymbolSettings| {
             (now.bands, now.ranges, now.auction_rules) == (bands, ranges, auction_rules)
         };
-        let mut applied =
-            self.change_symbol(&plan, SymbolCommand::Bands(bands), is_in_force, caller, dry_run)?;
+        let mut applied = self.change_symbol(&plan, is_in_force, caller, dry_run)?;
         if orders_beyond > 0 || dry_run {
             applied.summary += &format!(" {effect}");
         }
         Ok(applied)
     }
 
-    /// The committed settings of a symbol that may be changed here; `None` if it is not defined.
-    fn settings_to_change(&self, symbol: SymbolId) -> Result<Option<SymbolSettings>, Problem> {
+    /// The committed settings of a symbol that may be changed here.
+    fn settings_to_change(&self, name: &str) -> Result<SymbolSettings, Problem> {
+        let symbol = self.reference_handle.symbol_id(name)?;
         self.reference_handle.require_primary()?;
+        self.reference_handle.require_supported_rules()?;
         self.reference_handle.catch_up(Consistency::Linearizable)?;
         match self.reference_handle.query(Query::Symbol(symbol), Consistency::Linearizable)?.symbol
         {
-            None => Ok(None),
-            Some((settings, MoveState::Open)) => Ok(Some(settings)),
+            None => Err(VenueState::unknown_symbol(name)),
+            Some((settings, MoveState::Open)) => Ok(settings),
             Some((_, state)) => {
                 let symbol = self.reference_handle.in_force().label(symbol);
                 let state = snake_case(&state);
@@ -166,13 +113,11 @@ impl Service {
         }
     }
 
-    /// Logs the plan, if it changes anything. Under matching rules that are too old to support the
-    /// reference data, logs `command` instead.
+    /// Logs the plan, if it changes anything.
     /// `is_in_force` says whether the settings that are read back show the change.
     fn change_symbol(
         &self,
         plan: &SymbolPlan,
-        command: SymbolCommand,
         is_in_force: impl FnOnce(&SymbolSettings) -> bool,
         caller: &Caller,
         dry_run: bool,
@@ -184,18 +129,14 @@ impl Service {
         if plan.is_change && dry_run {
             self.preview_refusal(&plan.draft)?;
         } else if plan.is_change {
-            if self.reference_handle.has_reference_data() {
-                let asked = self.document(&after);
-                let note = Note {
-                    changes: vec![serde_json::json!(asked).to_string()],
-                    ..caller.note(summary(&asked))
-                };
-                let receipt = self.reference_handle.commit(&plan.draft, None, &note)?;
-                receipt.outcome.map_err(|why| refusal(why, &self.reference_handle.in_force()))?;
-                is_finished = self.reference_handle.finish(receipt).is_some();
-            } else {
-                self.log_symbol_command(command)?;
-            }
+            let asked = self.document(&after);
+            let note = Note {
+                changes: vec![serde_json::json!(asked).to_string()],
+                ..caller.note(summary(&asked))
+            };
+            let receipt = self.reference_handle.commit(&plan.draft, None, &note)?;
+            receipt.outcome.map_err(|why| refusal(why, &self.reference_handle.in_force()))?;
+            is_finished = self.reference_handle.finish(receipt).is_some();
             let answer =
                 self.reference_handle.query(Query::Symbol(symbol), Consistency::Linearizable)?;
             let now = answer.symbol.map(|(settings, _)| settings).filter(is_in_force);
@@ -216,7 +157,7 @@ impl Service {
         Ok(Applied { index, symbol: Some(settings), ..Applied::new(plan.is_change, summary) })
     }
 
-    fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {
+    pub(super) fn document(&self, settings: &SymbolSettings) -> model::SymbolSettings {
         let SymbolSettings { definition: rules, phase, .. } = settings;
         let mut bands = Bands::from(gavel_venue::shown_bands(settings));
         bands.action.get_or_insert(model::BandAction::Reject);
@@ -235,22 +176,6 @@ impl Service {
             splits: venue.splits(rules.symbol).iter().map(past_split).collect(),
         }
     }
-}
-
-/// Turns the book's refusal of a symbol's definition into an error for the operator.
-fn check(result: SteeringResult) -> Result<(), Problem> {
-    Err(match result {
-        SteeringResult::Done => return Ok(()),
-        SteeringResult::NoRoom => Problem::conflict(
-            "no_room",
-            "The table of instruments is full. Raise book.symbols_max and restart.",
-        ),
-        SteeringResult::OrdersLive => Problem::conflict("orders_live", INVALID_ORDERS),
-        _ => Problem::invalid(
-            "tick, price_min, lot and qty_max must be above 0, price_max at least price_min, \
-             qty_scale at most 18, and qty_max times book.orders_max below 2^64.",
-        ),
-    })
 }
 
 fn summary(model::SymbolSettings { id, name, phase, .. }: &model::SymbolSettings) -> String {

@@ -251,12 +251,7 @@ impl Service {
             room -= 1;
             if room == 0 { Break(()) } else { Continue(()) }
         });
-        // If an account passes to another firm, its resting orders trade for the new firm. Hide
-        // their session and ClOrdID, which belong to the old firm.
-        for fill in fills.iter_mut().filter(|it| foreign.contains(&it.session)) {
-            fill.session = [0; 16];
-            fill.cl_ord_id = fill.order_id;
-        }
+        hide_foreign_names(&mut fills, &foreign);
         let mut missing = scanned.missing;
         self.report_damage(&missing);
         missing.retain(|it| it.gap.from < scanned.cursor);
@@ -310,6 +305,15 @@ impl Service {
             }
             frames
         })
+    }
+}
+
+/// Under old matching rules, an account passed to another firm with its resting orders, which may
+/// still trade. Their session and ClOrdID belong to the former firm.
+fn hide_foreign_names(fills: &mut [FixFill], foreign_sessions: &HashSet<[u8; 16]>) {
+    for fill in fills.iter_mut().filter(|it| foreign_sessions.contains(&it.session)) {
+        fill.session = [0; 16];
+        fill.cl_ord_id = fill.order_id;
     }
 }
 
@@ -472,4 +476,17 @@ fn fills_of(trade: &Trade, firm: Option<FirmId>, bust: bool) -> impl Iterator<It
             fee_asset: quote.map(|it| it.name.as_str().into()),
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fill_of_another_firms_session_names_neither_it_nor_its_cl_ord_id() {
+        let fill = |session| FixFill { session, cl_ord_id: 7, order_id: 9, ..FixFill::default() };
+        let mut fills = [fill([1; 16]), fill([2; 16])];
+        hide_foreign_names(&mut fills, &[[2; 16]].into());
+        assert_eq!(fills.map(|it| (it.session, it.cl_ord_id)), [([1; 16], 7), ([0; 16], 9)]);
+    }
 }

@@ -1,7 +1,7 @@
 //! An operator, who goes through situations in random order, and through all before any repeats.
 
 use super::site::{self, FIRMS, FUNDED, INSTRUMENTS, NODES, PATIENCE, SIGNED, Site, today};
-use super::situations::{CHANGES, PRODUCTS, Situation, Step, UPGRADE};
+use super::situations::{PRODUCTS, Situation, Step, UPGRADE};
 use super::{custody, disks, restarted};
 use crate::drill::fault::is_whole;
 use crate::pause::{Wait, pause};
@@ -10,7 +10,7 @@ use gavel_api::lock;
 use gavel_client::Key;
 use gavel_lab::Signal;
 use gavel_lab::node::{PrivateNode, own_binary};
-use gavel_types::{Account, Random, RulesVersion, SymbolId};
+use gavel_types::{Account, Random, SymbolId};
 use gavel_venue::Amount;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant, SystemTime};
@@ -36,8 +36,6 @@ pub(super) struct Operator<'a> {
     spare: Option<(PrivateNode, SocketAddr)>,
     /// The trades that this operator has busted.
     busted: Vec<String>,
-    /// True once this operator has applied products.toml.
-    has_products: bool,
     /// The record that a rollback returns to.
     pub(super) mark: u64,
     /// The number of situations begun, and of commands accepted.
@@ -51,7 +49,7 @@ impl<'a> Operator<'a> {
         let both = |orders| Some((orders, cluster.peer_addr(orders)?));
         let addresses = cluster.addrs().into_iter().filter_map(both).collect();
         let (deck, situations) = situations.into_iter().partition(|it| it.0 == UPGRADE);
-        let (node, spare, busted, has_products, mark, begun, accepted) = Default::default();
+        let (node, spare, busted, mark, begun, accepted) = Default::default();
         Self {
             site,
             random,
@@ -61,7 +59,6 @@ impl<'a> Operator<'a> {
             node,
             spare,
             busted,
-            has_products,
             mark,
             begun,
             accepted,
@@ -76,9 +73,6 @@ impl<'a> Operator<'a> {
             }
             let (name, steps) = self.deck.swap_remove(self.random.index(self.deck.len()));
             let choices = self.begin(steps);
-            if CHANGES.iter().any(|it| it.0 == name) {
-                self.list_products()?;
-            }
             for step in steps {
                 pause(Duration::from_millis(self.random.below(PAUSE_MS_MAX)));
                 self.take(*step, choices.clone()).with_context(|| format!("situation {name}"))?;
@@ -87,27 +81,11 @@ impl<'a> Operator<'a> {
         Ok(())
     }
 
-    /// Applies what needs the newest rules, once. Returns false until they are in force.
-    pub(super) fn list_products(&mut self) -> Result<bool> {
-        if !self.has_products && self.has_new_rules() {
-            self.add_assets()?;
-            self.take(PRODUCTS, self.random.clone())?;
-            self.run("venue apply custodian.toml")?;
-            self.has_products = true;
-        }
-        Ok(self.has_products)
-    }
-
-    /// Adds the assets unless the venue has them, perhaps with more decimals by now.
-    fn add_assets(&mut self) -> Result<()> {
-        if self.site.insist("venue show")?.contains("decimals") {
-            return Ok(());
-        }
-        self.run("venue apply assets.toml")
-    }
-
-    fn has_new_rules(&self) -> bool {
-        self.site.primary().is_some_and(|it| it.matching_rules == RulesVersion::CURRENT.0)
+    /// Adds the assets, the funded instruments and the custodian's key.
+    pub(super) fn list_products(&mut self) -> Result<()> {
+        self.run("venue apply assets.toml")?;
+        self.take(PRODUCTS, self.random.clone())?;
+        self.run("venue apply custodian.toml")
     }
 
     /// Chooses a situation's node, and returns the source of its other placeholders' values.
@@ -159,10 +137,6 @@ impl<'a> Operator<'a> {
                 self.site.note(&format!("a program of {firm} lists and cancels its orders"));
                 site::retry(|| restarted::run(self.site, &firm))
             }
-            Step::AwaitRules => {
-                RECOVERY.until("the newest matching rules", || Ok(self.has_new_rules()))?;
-                if self.has_products { Ok(()) } else { self.add_assets() }
-            }
             Step::Recover => self.recover(),
             Step::Rot => disks::rot(self.site, self.node + 1),
             Step::Rehearse => disks::rehearse(self.site, self.node + 1),
@@ -196,10 +170,9 @@ impl<'a> Operator<'a> {
     /// Replaces a command's placeholders. The same `choices` give the same values.
     fn fill(&self, words: &str, mut choices: Random) -> Result<String> {
         let all = [SymbolId(1), SymbolId(2), SIGNED[0], FUNDED[0], FUNDED[1]];
-        let symbols = if self.has_products { &all[..] } else { &all[..2] };
-        let unfunded = choices.pick(&all[..2 + usize::from(self.has_products)]);
+        let unfunded = choices.pick(&all[..3]);
         let funded = choices.pick(&FUNDED);
-        let symbol = choices.pick(symbols);
+        let symbol = choices.pick(&all);
         let (firm, _) = choices.pick(&FIRMS);
         let (name, scale) = INSTRUMENTS[symbol.0 as usize - 1];
         let [low, middle, high] = if SIGNED.contains(&symbol) {
@@ -224,7 +197,6 @@ impl<'a> Operator<'a> {
                 "middle" => middle.into(),
                 "high" => high.into(),
                 "qty" => Amount::new(30_u64, scale).to_string(),
-                "ticks" => if self.has_products { "products.toml" } else { "ticks.csv" }.into(),
                 "today" => today(),
                 "soon" => gavel_text::utc((now + LINGER.as_secs()) * 1_000_000_000).to_string(),
                 "account" => site::account_of(firm).to_string(),

@@ -105,9 +105,7 @@ impl Parties {
 
     /// Connects the custodian, unless it has its session.
     pub(super) fn admit_custodian(&mut self, site: &Site, random: Random) -> Result<()> {
-        if !self.sessions.iter().any(|it| it.name().starts_with(CUSTODIAN)) {
-            self.sessions.push(Box::new(binary::Firm::connect(site, CUSTODIAN, random)?));
-        }
+        self.sessions.push(Box::new(binary::Firm::connect(site, CUSTODIAN, random)?));
         Ok(())
     }
 

@@ -56,14 +56,13 @@ snapshots.every_records = 2000
 const FEED_AND_ARCHIVE: &str = "feed.enabled = true\narchive.delay_s = 1\n";
 /// Little log is kept for a member that is behind, so one with a new disk must fetch its history.
 const CLUSTER_KEYS: &str = "retain_mib = 1\n";
-/// Holds a node at the oldest matching rules that have firms and FIX sessions.
-const OLD_RULES: &str = "matching_rules_max = 4\n";
+/// Holds a node at the matching rules of the previous release.
+const OLD_RULES: &str = "matching_rules_max = 6\n";
 
 /// The files that situations name, with their contents.
-const FILES: [(&str, &str); 6] = [
+const FILES: [(&str, &str); 5] = [
     ("assets.toml", include_str!("assets.toml")),
     ("products.toml", include_str!("products.toml")),
-    ("ticks.csv", "name,tick\nACME,0.01\nCOIN,0.01\n"),
     ("table.toml", "[[tick_table]]\nname = 'near-zero'\nrows = [{ from = '0', tick = '0.02' }]\n"),
     ("holidays.csv", "Holidays\nName,Date,Close\nEve,24-Dec-2030,12:00\nDay,25-Dec-2030,\n"),
     ("prices.csv", "Closing prices\nCode|Issuer|Close\nACME|Acme|100.01\nCOIN|Coin|99.99\n"),

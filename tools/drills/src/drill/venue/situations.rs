@@ -8,7 +8,6 @@
 //! | `{funded}`, `{unfunded}` | the plain ids of two such instruments, with and without assets |
 //! | `{directory}` | the directory's address |
 //! | `{low}`, `{middle}`, `{high}`, `{qty}` | prices and a quantity among those of its orders |
-//! | `{ticks}` | the file that has its usual ticks |
 //! | `{firm}`, `{account}`, `{session}` | a firm, its account and its binary session |
 //! | `{n}`, `{key}` | a number and a public key that were not used before |
 //! | `{+N}` | the time of day in N seconds |
@@ -18,9 +17,9 @@
 //! | `{spare}` | the flags with the addresses of node 4 |
 
 use Step::{
-    AwaitRules, Bust, BustFunded, Change, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway,
-    Linger, Mark, Next, OfferRules, Pay, Recover, Rehearse, RestartProgram, Reverse, Rot, Run,
-    ScheduleReset, Shows, Start, StartSpare, Stop, Trade, Try, WithdrawFrozen,
+    Bust, BustFunded, Change, EndSpare, Erase, Freeze, Kill, KillAll, KillGateway, Linger, Mark,
+    Next, OfferRules, Pay, Recover, Rehearse, RestartProgram, Reverse, Rot, Run, ScheduleReset,
+    Shows, Start, StartSpare, Stop, Trade, Try, WithdrawFrozen,
 };
 use gavel_types::TransferKind::{self, Complete, Deposit, Move, Release, Reserve, Withdraw};
 
@@ -50,8 +49,6 @@ pub(super) enum Step {
     ScheduleReset(&'static str),
     /// Runs a program of the firm that lists and cancels all its orders from a new session.
     RestartProgram,
-    /// Waits until the newest matching rules are in force.
-    AwaitRules,
     /// Lets the firms trade for two seconds.
     Linger,
     /// SIGKILL for the chosen node, which is the primary more often than not.
@@ -94,8 +91,7 @@ pub(super) const UPGRADE: &str = "upgrade";
 /// The situation for which a second cluster and a directory run.
 pub(super) const MOVE: &str = "move";
 
-/// Gives every instrument its usual product. It also precedes the first situation that finds the
-/// newest rules in force.
+/// Gives every instrument its usual product.
 pub(super) const PRODUCTS: Step =
     Change("venue apply products.toml --cancel-orders --with-balances --loosen");
 
@@ -129,7 +125,6 @@ pub(super) const CHANGES: &[Situation] = &[
          --ends {+8} --reopen --cancel-orders --uncross",
     )]),
     ("reference-prices", &[
-        AwaitRules,
         Change("venue apply prices.csv --column name=Code --column reference=Close"),
         Change("venue instrument change {symbol} --reference {middle}"),
         Bust,
@@ -143,7 +138,6 @@ pub(super) const CHANGES: &[Situation] = &[
         Change("venue calendar set quick --special-days= --reopen --cancel-orders --uncross"),
     ]),
     ("night", &[
-        AwaitRules,
         Change(
             "venue calendar set nights --weekdays mon,tue,wed,thu,fri,sat,sun --begins {+60} \
              --ends {+1} --night-auction {+2} --night {+3}-{+4} --reopen",
@@ -179,10 +173,9 @@ pub(super) const CHANGES: &[Situation] = &[
     ]),
     ("tick", &[
         Change("venue instrument change {symbol} --tick 0.05 --cancel-orders"),
-        Change("venue apply {ticks} --cancel-orders --loosen"),
+        Change("venue apply products.toml --cancel-orders --loosen"),
     ]),
     ("tick-table", &[
-        AwaitRules,
         PRODUCTS,
         Change("venue instrument change {symbol} --ticks rts11-6 --cancel-orders"),
         Change("venue instrument change {symbol} --ticks near-zero --cancel-orders"),
@@ -190,14 +183,12 @@ pub(super) const CHANGES: &[Situation] = &[
         PRODUCTS,
     ]),
     ("sign", &[
-        AwaitRules,
         Change("venue instrument change POWER --price-min 0 --cancel-orders"),
         Change("venue instrument change POWER --price-min 0.01 --cancel-orders"),
         Bust,
         PRODUCTS,
     ]),
     ("contract", &[
-        AwaitRules,
         Change("venue instrument change {symbol} --qty-min {qty} --value-min 0.2"),
         Change(
             "venue instrument change id:{unfunded} --multiplier 25 --currency USD --cancel-orders",
@@ -206,14 +197,12 @@ pub(super) const CHANGES: &[Situation] = &[
         PRODUCTS,
     ]),
     ("expiry", &[
-        AwaitRules,
         Change("venue instrument change {symbol} --expires {soon}"),
         Linger,
         Change("venue instrument change {symbol} --expires none"),
         Change("venue instrument resume {symbol}"),
     ]),
     ("split", &[
-        AwaitRules,
         Change("venue instrument split id:{unfunded} 3:2 --cancel-orders --idempotency-key {key}"),
         Shows(
             "venue instrument split id:{unfunded} 3:2 --idempotency-key {key} --dry-run",
@@ -223,8 +212,6 @@ pub(super) const CHANGES: &[Situation] = &[
         Change("venue instrument split id:{unfunded} 2:3 --cancel-orders"),
     ]),
     ("scale", &[
-        // Older rules do not check the marks of orders.
-        AwaitRules,
         Change("venue instrument change COIN --qty-scale 4 --lot 0.0001 --cancel-orders"),
         Change("venue instrument change COIN --qty-scale 3 --lot 0.001 --cancel-orders"),
     ]),
@@ -243,7 +230,6 @@ pub(super) const CHANGES: &[Situation] = &[
         Change("venue bands {symbol} --low none --high none --dynamic 0"),
     ]),
     ("volatility", &[
-        AwaitRules,
         Change(
             "venue bands {symbol} --dynamic 0.02% --static 0.05 --extension 0.04 --action auction \
              --call-seconds 1 --auction-price-rule surplus --random-end-seconds 1",
@@ -258,7 +244,6 @@ pub(super) const CHANGES: &[Situation] = &[
         Change("venue limits --firm {firm} --orders-max 0 --position-max 0"),
     ]),
     ("scoped-limits", &[
-        AwaitRules,
         Change("venue limits {account} --instrument {symbol} --qty-max {qty} --position-max 900"),
         Change("venue limits --firm {firm} --currency EUR --notional-max 0.3"),
         Change("venue limits --firm {firm} --collar 0.05%"),
@@ -283,14 +268,12 @@ pub(super) const CHANGES: &[Situation] = &[
     ("mass-cancel", &[Change("venue mass-cancel --symbol {symbol}")]),
     ("bust", &[Bust, Bust]),
     ("rates", &[
-        AwaitRules,
         PRODUCTS,
         Change("venue instrument change id:{funded} --maker-fee 1.5% --taker-fee -0.3333333%"),
         BustFunded,
         PRODUCTS,
     ]),
     ("firm-rates", &[
-        AwaitRules,
         Change("venue firm change {firm} --maker-fee -0.5% --taker-fee 0.7777777%"),
         Change("venue phase id:{funded} opening-auction"),
         Change("venue phase id:{funded} continuous"),
@@ -298,7 +281,6 @@ pub(super) const CHANGES: &[Situation] = &[
         BustFunded,
     ]),
     ("assets", &[
-        AwaitRules,
         PRODUCTS,
         Change("ledger asset add A{n} --decimals 3"),
         Change("ledger asset change A{n} --rename B{n} --decimals 2"),
@@ -308,14 +290,13 @@ pub(super) const CHANGES: &[Situation] = &[
         PRODUCTS,
     ]),
     ("corrections", &[
-        AwaitRules,
         Change("ledger freeze {account}"),
         WithdrawFrozen,
         Reverse,
         Change("ledger unfreeze {account}"),
         Pay(Deposit),
     ]),
-    ("payments", &[AwaitRules, Pay(Deposit), Pay(Move), Pay(Reserve), Pay(Release), BustFunded]),
+    ("payments", &[Pay(Deposit), Pay(Move), Pay(Reserve), Pay(Release), BustFunded]),
     ("disconnect", &[
         Try("venue disconnect {session}"),
         Try("fix disconnect {firm}-fix"),
@@ -326,7 +307,7 @@ pub(super) const CHANGES: &[Situation] = &[
         Change("fix change {firm}-fix --enable"),
     ]),
     ("fix-reset", &[ScheduleReset("{firm}-fix"), ScheduleReset("{firm}-copy"), Bust]),
-    ("lost-session", &[AwaitRules, RestartProgram]),
+    ("lost-session", &[RestartProgram]),
     ("new-firm", &[
         Change("venue firm admit guest{n} --accounts 900{n}"),
         Change("venue key add guest{n} --firm guest{n} --public-key {key}"),
@@ -346,7 +327,6 @@ pub(super) const CHANGES: &[Situation] = &[
     ("feed-session", &[Change("feed next-session")]),
     (MOVE, &[
         // The clusters must agree in their firms, and the neighbour has the ranges from the start.
-        AwaitRules,
         PRODUCTS,
         Run("directory symbols move {unfunded} neighbour --endpoints {directory}"),
         Run("directory symbols move {unfunded} home --endpoints {directory}"),
