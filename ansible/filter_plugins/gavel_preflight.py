@@ -115,10 +115,13 @@ def membership_problems(host, members, target):
     actual = {each["node"]: each for each in status["members"] if each["state"] != "removed"}
     for member in members:
         name, found = member["host"], actual.pop(member["id"], None)
-        if found and any(found[key] != member[key] for key in ["address", "orders", "role"]):
+        # A witness serves no clients, so the primary lists no order address for it.
+        keys = ["address", "role"] if member["role"] == "witness" else ["address", "orders", "role"]
+        if found and any(found[key] != member[key] for key in keys):
+            orders = f" with orders at {found['orders']}" if found["orders"] else ""
             yield (
-                f"{name} is a {found['role']} at {found['address']} with orders at "
-                f"{found['orders']}. Correct the inventory, or remove the node and add it again."
+                f"{name} is a {found['role']} at {found['address']}{orders}. Correct the "
+                "inventory, or remove the node and add it again."
             )
         elif not found and name != target and member["role"] == "voter":
             yield f"{name} is not a member. Run add-node.yml, or delete it from the inventory."

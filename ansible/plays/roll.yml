@@ -5,14 +5,12 @@
   become: true
   any_errors_fatal: true
   pre_tasks:
-    # The package stops the AF_XDP loader when it gives way to a release before 0.5.
-    - name: Take the lead from a node whose loader will stop
+    # `gavel` of one release may not reach a node of another, so this comes before the package.
+    - name: Take the lead from a node whose package will change
       ansible.builtin.include_role:
         name: gavel_node
         tasks_from: hand_over
-      when:
-        - gavel_host.loader_enabled
-        - gavel_version != gavel_host.version and gavel_version is match('0\.[0-4]\.')
+      when: gavel_version not in ['', gavel_host.version]
   roles:
     - role: gavel_node
   tasks:

@@ -3,7 +3,7 @@
 //! Inputs -> outputs: [`ControlRequest`] -> [`ControlAnswer`], one for one, in order.
 //! Invariants: status is computed on request, off the order path.
 //! Limits: `REQUESTS_MAX` requests that wait.
-//! Not here: access control and transport (the node's control socket).
+//! Not here: access control and transport (the node's admin API).
 
 use crate::duty_faults::DutyFaults;
 use crate::fitness::Impairment;

@@ -9,8 +9,8 @@ use clap::Parser;
 use gavel_benches::node;
 use gavel_benches::orders::Flow;
 use gavel_command::pause::pause;
+use gavel_lab::cluster::status_of;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
-use gavel_node::control::{Answer, Request, Status, ask};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -59,7 +59,7 @@ fn measure(args: &Args) -> Result<()> {
     cluster.restart(away)?;
     let (served, took) = beside(&mut flow, half, || {
         let began = Instant::now();
-        while leader_status(&data)?.peers.iter().any(|peer| peer.behind > WINDOW as u64) {
+        while lags_of(&data)?.iter().any(|lag| *lag > WINDOW as u64) {
             ensure!(began.elapsed() < CATCH_UP_MAX, "the standby does not catch up");
             pause(20 * SAMPLE_EVERY);
         }
@@ -74,7 +74,7 @@ fn print_lag(flow: &mut Flow, primary: &Path, rate: f64, seconds: u64) -> Result
         let began = Instant::now();
         let mut lags = Vec::new();
         while began.elapsed().as_secs() < seconds {
-            lags.extend(leader_status(primary)?.peers.iter().map(|peer| peer.behind));
+            lags.extend(lags_of(primary)?);
             pause(SAMPLE_EVERY);
         }
         Ok(lags)
@@ -89,11 +89,11 @@ fn print_lag(flow: &mut Flow, primary: &Path, rate: f64, seconds: u64) -> Result
     Ok(())
 }
 
-fn leader_status(data: &Path) -> Result<Status> {
-    match ask(data, Request::Status)? {
-        Answer::Status(status) if status.role == "leader" => Ok(status),
-        _ => anyhow::bail!("the primary has changed"),
-    }
+/// How many records each standby has not received yet.
+fn lags_of(primary: &Path) -> Result<Vec<u64>> {
+    let view = status_of(primary).filter(|view| view.role == "leader");
+    let view = view.context("the primary has changed")?;
+    Ok(view.peers.iter().map(|peer| view.behind(peer)).collect())
 }
 
 /// Sends at a fixed rate while `work` runs. Returns the answered rate and the result of `work`.

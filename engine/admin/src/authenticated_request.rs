@@ -27,7 +27,7 @@ pub(crate) struct Call {
     pub(crate) request: String,
     /// `None` only at an open health probe, and for a guest at a public route.
     pub(crate) user: Option<User>,
-    /// The caller's address, or the name of a local channel such as the control socket.
+    /// The caller's address, the socket's name, or the service that has passed the call on.
     pub(crate) source: String,
     /// The route's path parameter, if it has one.
     pub(crate) parameter: String,

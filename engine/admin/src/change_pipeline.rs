@@ -1,4 +1,4 @@
-//! The one path of every operator's change, whether it came by HTTP or by the control socket.
+//! The one path of every operator's change.
 //!
 //! ```text
 //! call -> role -> typed Change -> the node checks it -> the node makes it -> audit -> answer
@@ -30,9 +30,9 @@ const FORBIDDEN_CHARS_MAX: usize = 200;
 const OPERATIONS_MAX: usize = 256;
 /// Most accepted changes whose outcome is awaited for the audit trail, each by a thread.
 const FOLLOWED_MAX: usize = 8;
-/// Longest time for which a caller of the control socket waits for its audit record.
+/// Longest time for which the answer to an accepted change waits for its audit record.
 const AUDIT_WAIT: Duration = Duration::from_millis(500);
-/// The same for a caller of the admin API.
+/// The same for a change that is in force.
 const API_AUDIT_WAIT: Duration = Duration::from_secs(2);
 
 /// Stands in an audit record for a body that may hold anything.
@@ -62,7 +62,7 @@ pub(crate) enum Outcome {
     Started(Operation),
 }
 
-/// A node's audit trail and long operations, shared by HTTP and the control socket.
+/// A node's audit trail and long operations.
 pub struct Changes {
     pub(crate) audit: AuditTrail,
     pub(crate) transfers: AuditTrail,
@@ -234,8 +234,8 @@ impl Changes {
         applied
     }
 
-    /// Audits the answer to a call of the admin API. Only transfers wait for a stalled disk: they
-    /// are too many to get a thread each.
+    /// Audits the answer to a call. Only transfers wait for a stalled disk: they are too many to
+    /// get a thread each.
     fn audit_answer(self: &Arc<Self>, record: &AuditRecord, status: u16, result: &str) {
         if record.request == TRANSFERS_ROUTE {
             self.audit(record, status, result);
@@ -341,10 +341,10 @@ fn audit_record(call: &Call, body: &str) -> Result<AuditRecord, Problem> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::LocalRequest;
+    use crate::InternalRequest;
 
     #[test]
-    fn a_stalled_disk_delays_the_audit_record_and_not_the_control_sockets_answer() {
+    fn a_stalled_disk_delays_the_audit_record_and_not_the_answer() {
         let data = tempfile::tempdir().unwrap();
         let disk = Arc::new(Mutex::new(()));
         let (reported, statuses) = mpsc::channel();
@@ -360,9 +360,7 @@ mod tests {
         });
         let submit = |route| {
             let body = serde_json::json!({});
-            let request =
-                LocalRequest { source: "test", route, body, dry_run: false, reason: None };
-            request.submit(&changes, &begin).is_ok()
+            InternalRequest { source: "test", route, body }.submit(&changes, &begin).is_ok()
         };
         assert!(submit("POST /admin/promote_to_primary"));
         assert!(!submit("POST /admin/transfer_leadership"));

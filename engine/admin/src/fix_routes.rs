@@ -38,14 +38,14 @@ pub(crate) const REPORTS: &[Parameter] = &[
 ];
 
 pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    let sessions = api.node.fix_sessions(consistency(call)?)?.sessions;
-    ok(&FixSessionList { sessions, closed: api.node.closed_fix_sessions()? })
+    let sessions = api.matching()?.fix_sessions(consistency(call)?)?.sessions;
+    ok(&FixSessionList { sessions, closed: api.matching()?.closed_fix_sessions()? })
 }
 
 pub(crate) fn table(api: &Api, call: &Call) -> Result<Reply, Problem> {
     let how = consistency(call)?;
-    let table = api.node.fix_table(call.query("known")?, how)?;
-    let rollback = if how == Consistency::Stale { None } else { api.node.fix_rollback()? };
+    let table = api.matching()?.fix_table(call.query("known")?, how)?;
+    let rollback = if how == Consistency::Stale { None } else { api.matching()?.fix_rollback()? };
     ok(&FixVenue { table, rollback })
 }
 
@@ -64,7 +64,7 @@ pub(crate) fn fills(api: &Api, call: &Call) -> Result<Reply, Problem> {
             day.parse().map_or(FillsFrom::Day(day == "kept"), FillsFrom::DayAt)
         }
     };
-    ok(&api.node.fix_fills(&call.parameter, &from)?)
+    ok(&api.matching()?.fix_fills(&call.parameter, &from)?)
 }
 
 pub(crate) fn prices(api: &Api, call: &Call) -> Result<Reply, Problem> {
@@ -75,13 +75,15 @@ pub(crate) fn prices(api: &Api, call: &Call) -> Result<Reply, Problem> {
         let text = format!("`symbols` takes 1 to {PRICES_SYMBOLS_MAX} ids, separated by commas.");
         return Err(Problem::not_found(text));
     };
-    ok(&api.node.fix_prices(symbols, call.query("trades")? == Some(true))?)
+    ok(&api.matching()?.fix_prices(symbols, call.query("trades")? == Some(true))?)
 }
 
 pub(crate) fn reports(api: &Api, call: &Call) -> Result<Reply, Problem> {
     check(call, REPORTS)?;
     let from = ReportsFrom::Number(call.query("from")?.unwrap_or(1));
-    ok(&api.node.reports(&call.parameter, call.query("after")?.map_or(from, ReportsFrom::After))?)
+    ok(&api
+        .matching()?
+        .reports(&call.parameter, call.query("after")?.map_or(from, ReportsFrom::After))?)
 }
 
 pub(crate) fn add(call: &Call) -> Result<Change, Problem> {

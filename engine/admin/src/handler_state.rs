@@ -5,7 +5,7 @@ use crate::authenticated_request::{Call, Reply};
 use crate::change_pipeline::{Begin, Changes, Outcome, Parse, Until};
 use crate::fix_logon_tickets::Tickets;
 use crate::idempotency::Answers;
-use crate::node_trait::{Caller, Node};
+use crate::node_trait::{Caller, MatchingNode, Node};
 use gavel_api::model::Change;
 use gavel_api::{Problem, Refusals, lock};
 use std::net::SocketAddr;
@@ -22,6 +22,9 @@ pub(crate) const READERS_MAX: usize = 4;
 /// other stops.
 pub(crate) const STOPS_MAX: usize = 8;
 
+/// Most changes of the cluster that run at once in each of their two lanes.
+pub(crate) const CLUSTER_CHANGES_MAX: usize = 8;
+
 pub(crate) struct Api {
     pub(crate) node: Arc<dyn Node>,
     pub(crate) changes: Arc<Changes>,
@@ -37,6 +40,11 @@ pub(crate) struct Api {
     pub(crate) stops: Arc<Semaphore>,
     pub(crate) slow_emergencies: Arc<Semaphore>,
     pub(crate) urgent: Arc<Semaphore>,
+    /// The lane for changes of the cluster. They must not wait for a change of the venue, which may
+    /// be stuck for the very reason that the operator wants to remove.
+    pub(crate) cluster: Arc<Semaphore>,
+    /// The lane for long operations on the cluster whose callers wait for their end.
+    pub(crate) cluster_operations: Arc<Semaphore>,
     pub(crate) large_body: Arc<Semaphore>,
     pub(crate) tickets: Mutex<Tickets>,
     /// How many requests were refused with HTTP 401, and how many with 403.
@@ -65,6 +73,8 @@ impl Api {
             stops: lane(STOPS_MAX),
             slow_emergencies: lane(STOPS_MAX),
             urgent: lane(STOPS_MAX),
+            cluster: lane(CLUSTER_CHANGES_MAX),
+            cluster_operations: lane(CLUSTER_CHANGES_MAX),
             large_body: lane(1),
             tickets: Mutex::default(),
             denied: Default::default(),
@@ -72,6 +82,13 @@ impl Api {
             answers: Answers::default(),
             begin,
         }
+    }
+
+    /// The node, for a route that only a venue has.
+    pub(crate) fn matching(&self) -> Result<&dyn MatchingNode, Problem> {
+        self.node
+            .matching()
+            .ok_or_else(|| Problem::not_found("A directory node has no such route."))
     }
 
     pub(crate) fn change(&self, call: &Call, role: Role, parse: Parse, until: Until) -> Reply {
@@ -111,7 +128,7 @@ impl Api {
         let expected = call.header("if-match").filter(|expected| expected != "*");
         let Some(expected) = expected else { return Ok(change) };
         let (what, actual) = match &change {
-            Change::SetLimits(member, _) => ("version", self.node.limits(member)?.version),
+            Change::SetLimits(member, _) => ("version", self.matching()?.limits(member)?.version),
             _ => {
                 let view = self.node.health().replication;
                 let is_number = expected.trim_matches('"') == view.term.to_string();

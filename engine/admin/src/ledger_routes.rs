@@ -27,9 +27,9 @@ pub(crate) const BALANCES: &[Parameter] = &[
 
 pub(crate) fn summary(api: &Api, call: &Call) -> Result<Reply, Problem> {
     if consistency(call)? != Consistency::Stale {
-        api.node.catch_up()?;
+        api.matching()?.catch_up()?;
     }
-    ok(&api.node.venue(crate::Tables::Ledger)?.ledger)
+    ok(&api.matching()?.venue(crate::Tables::Ledger)?.ledger)
 }
 
 pub(crate) fn balances(api: &Api, call: &Call, lists_reservations: bool) -> Result<Reply, Problem> {
@@ -49,7 +49,8 @@ pub(crate) fn balances(api: &Api, call: &Call, lists_reservations: bool) -> Resu
     let limit = call.query("limit")?.unwrap_or(PAGE_ROWS_MAX);
     let from = call.query("from")?;
     let consistency = consistency(call)?;
-    let page = api.node.balances(BalancePageQuery { filter, consistency, format, limit, from })?;
+    let page =
+        api.matching()?.balances(BalancePageQuery { filter, consistency, format, limit, from })?;
     let reply =
         Reply::new(200, media_type, page.text.into()).with(CURSOR_HEADER, page.index.to_string());
     let Some(next) = page.next else { return Ok(reply) };

@@ -14,7 +14,6 @@ mod audit;
 mod audit_flood_limit;
 mod authenticated_request;
 mod change_pipeline;
-mod control_socket_adapter;
 mod exact_json_numbers;
 mod firms_data;
 pub mod fix_logon_tickets;
@@ -22,6 +21,7 @@ mod fix_routes;
 mod handler_state;
 pub mod health_rules;
 mod idempotency;
+mod internal_request;
 mod ledger_routes;
 mod metrics;
 mod node_trait;
@@ -37,9 +37,9 @@ mod trade_query_handlers;
 mod venue_routes;
 
 pub use change_pipeline::{Begin, Changes};
-pub use control_socket_adapter::LocalRequest;
 pub use gavel_api::{
     Problem, Refusals, Text, URL_FILE, client, histogram, lock, model, tls, unix_seconds,
 };
-pub use node_trait::{Caller, Node, Pending, Progress, Tables};
+pub use internal_request::InternalRequest;
+pub use node_trait::{Caller, MatchingNode, Node, Pending, Progress, Tables};
 pub use server::serve;

@@ -4,8 +4,8 @@
 use crate::access_control;
 use gavel_api::Problem;
 use gavel_api::model::{
-    Applied, Book, Change, ConfigCheck, Configuration, Consistency, Note, Order, Sessions,
-    SnapshotFile, Status, SymbolSettings, Venue,
+    Applied, Book, Change, ConfigCheck, Configuration, Consistency, Note, Order, Replication,
+    Sessions, SnapshotFile, Status, SymbolSettings, Venue,
 };
 use gavel_api::model::{
     BalancePage, BalancePageQuery, Calendars, Firms, Keys, VenueAudit, VenueFile,
@@ -100,6 +100,12 @@ pub trait Node: Send + Sync {
     /// As `status`, but it reads no table: the result's field `venue` may be a second old.
     fn health(&self) -> Status;
 
+    /// The replicator's view of the cluster, without the figures that come from samples.
+    ///
+    /// # Errors
+    /// On a single node, or if the replicator does not answer.
+    fn replication(&self) -> Result<Replication, Problem>;
+
     /// True if this node runs a restored copy that is not the venue.
     fn is_rehearsal(&self) -> bool {
         false
@@ -121,6 +127,18 @@ pub trait Node: Send + Sync {
         Ok(None)
     }
 
+    /// Checks a change and begins it. A dry run only checks it.
+    ///
+    /// # Errors
+    /// If the change is refused or its outcome is unknown.
+    fn begin(&self, change: &Change, caller: &Caller, dry_run: bool) -> Result<Progress, Problem>;
+
+    /// This node as one that runs a venue; `None` for a directory node.
+    fn matching(&self) -> Option<&dyn MatchingNode>;
+}
+
+/// What a node that runs a venue has beyond [`Node`]. Every method may block.
+pub trait MatchingNode {
     /// Waits until this node has all that any node acknowledged before the call.
     ///
     /// # Errors
@@ -283,10 +301,4 @@ pub trait Node: Send + Sync {
 
     /// Compares `text`, or with `None` the node's file on disk, with the configuration in force.
     fn check_configuration(&self, text: Option<&str>) -> ConfigCheck;
-
-    /// Checks a change and begins it. A dry run only checks it.
-    ///
-    /// # Errors
-    /// If the change is refused or its outcome is unknown.
-    fn begin(&self, change: &Change, caller: &Caller, dry_run: bool) -> Result<Progress, Problem>;
 }

@@ -147,5 +147,9 @@ fn parameters(route: &Route) -> Vec<Value> {
         add("header", "Idempotency-Key", &string, "A repeated request gets the first answer");
         add("header", "If-Match", &string, "The expected term; for limits, their version");
     }
+    if route.is_of_cluster {
+        let until = json!({ "type": "string", "enum": ["accepted", "in-force"] });
+        add("header", "Gavel-Until", &until, "When to answer with 200, in place of an operation");
+    }
     all
 }

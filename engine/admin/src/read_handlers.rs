@@ -69,14 +69,31 @@ pub(crate) fn version(_: &Api, _: &Call) -> Result<Reply, Problem> {
     ok(&Version { version: gavel_text::version() })
 }
 
+/// The parameter of the status.
+pub(crate) const QUICK_STATUS: &[Parameter] =
+    &[("quick", Values::Flag, "Read no table: `venue` may be a second old, and `host` is partial")];
+
 pub(crate) fn status(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    let mut status = api.node.status();
+    let is_quick = call.query("quick")? == Some(true);
+    let mut status = if is_quick { api.node.health() } else { api.node.status() };
     if call.user.is_none() {
         firms_data::status_for_guest(&mut status);
     } else if call.user().is_viewer() {
         firms_data::hide_in_sessions(&mut status.venue.busiest_sessions);
     }
     ok(&status)
+}
+
+/// The parameter of a node's view of its cluster.
+pub(crate) const QUICK_REPLICATION: &[Parameter] = &[(
+    "quick",
+    Values::Flag,
+    "At a member: wait for no samples, and leave out lag, queue, traffic, links and `applied_index`",
+)];
+
+pub(crate) fn replication(api: &Api, call: &Call) -> Result<Reply, Problem> {
+    let is_quick = call.query("quick")? == Some(true);
+    ok(&if is_quick { api.node.replication()? } else { api.node.health().replication })
 }
 
 pub(crate) fn audit(api: &Api, call: &Call) -> Result<Reply, Problem> {
@@ -92,7 +109,7 @@ pub(crate) fn latency(api: &Api, _: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn sessions(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    let mut answer = api.node.sessions(consistency(call)?)?;
+    let mut answer = api.matching()?.sessions(consistency(call)?)?;
     if call.user().is_viewer() {
         firms_data::hide_in_sessions(&mut answer.sessions);
     }
@@ -104,13 +121,13 @@ pub(crate) fn book(api: &Api, call: &Call) -> Result<Reply, Problem> {
     if !(1..=DEPTH_MAX).contains(&depth) {
         return Err(Problem::malformed(format!("depth is between 1 and {DEPTH_MAX}.")));
     }
-    ok(&api.node.book(&call.parameter, depth, consistency(call)?)?)
+    ok(&api.matching()?.book(&call.parameter, depth, consistency(call)?)?)
 }
 
 pub(crate) fn order(api: &Api, call: &Call) -> Result<Reply, Problem> {
     let missing = || Problem::malformed("Name the order with ?cl_ord_id=ID.");
     let cl_ord_id: String = call.query("cl_ord_id")?.ok_or_else(missing)?;
-    ok(&api.node.order(&call.parameter, &cl_ord_id, consistency(call)?)?)
+    ok(&api.matching()?.order(&call.parameter, &cl_ord_id, consistency(call)?)?)
 }
 
 pub(crate) fn consistency(call: &Call) -> Result<Consistency, Problem> {
@@ -123,28 +140,28 @@ pub(crate) const CONFIRM: &[Parameter] =
     &[("stale", Values::Flag, "If false, the primary confirms that the answer is current")];
 
 fn confirm_if_asked(api: &Api, call: &Call) -> Result<(), Problem> {
-    if call.query("stale")? == Some(false) { api.node.catch_up() } else { Ok(()) }
+    if call.query("stale")? == Some(false) { api.matching()?.catch_up() } else { Ok(()) }
 }
 
 pub(crate) fn symbols(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
-    ok(&Symbols { symbols: api.node.venue(Tables::Symbols)?.symbols })
+    ok(&Symbols { symbols: api.matching()?.venue(Tables::Symbols)?.symbols })
 }
 
 pub(crate) fn symbol(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.symbol(&call.parameter, consistency(call)?)?)
+    ok(&api.matching()?.symbol(&call.parameter, consistency(call)?)?)
 }
 
 pub(crate) fn kill_switches(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
-    let venue = api.node.venue(Tables::All)?;
+    let venue = api.matching()?.venue(Tables::All)?;
     let own_kill_switches = venue.own_kill_switches.clone();
     ok(&KillSwitches { kill_switches: venue.kill_switches(), own_kill_switches })
 }
 
 pub(crate) fn all_limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
-    let venue = api.node.venue(Tables::Limits)?;
+    let venue = api.matching()?.venue(Tables::Limits)?;
     let mut unlisted = venue.protections.clone();
     venue.members.iter().for_each(|it| _ = unlisted.remove(&it.account));
     let accounts = (venue.members.iter().map(|it| (it.account, it.limits.clone())))
@@ -161,19 +178,19 @@ pub(crate) fn all_limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
 
 pub(crate) fn limits(api: &Api, call: &Call) -> Result<Reply, Problem> {
     confirm_if_asked(api, call)?;
-    let limits = api.node.limits(&call.parameter)?;
+    let limits = api.matching()?.limits(&call.parameter)?;
     Ok(Reply::json(200, &limits).with("etag", format!("\"{}\"", limits.version)))
 }
 
 pub(crate) fn snapshots(api: &Api, _: &Call) -> Result<Reply, Problem> {
-    ok(&Snapshots { snapshots: api.node.snapshots() })
+    ok(&Snapshots { snapshots: api.matching()?.snapshots() })
 }
 
 pub(crate) fn support_bundle(api: &Api, _: &Call) -> Result<Reply, Problem> {
     let mut bundle = SupportBundle {
         status: api.node.status(),
-        configuration: api.node.configuration(),
-        snapshots: api.node.snapshots(),
+        configuration: api.matching()?.configuration(),
+        snapshots: api.matching()?.snapshots(),
         audit: api.changes.audit.read(None),
     };
     firms_data::hide_in_sessions(&mut bundle.status.venue.busiest_sessions);

@@ -2,9 +2,10 @@
 
 use crate::access_control::Role::{self, Operator, Viewer};
 use crate::authenticated_request::{Call, Reply};
-use crate::change_pipeline::Parse;
+use crate::change_pipeline::{Parse, Until};
 use crate::handler_state::Api;
 use crate::health_rules::ProbeKind;
+use gavel_api::client::UNTIL_HEADER;
 use gavel_api::model::{Applied, Change, Probe};
 use gavel_api::{JSON, Problem};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -64,6 +65,8 @@ pub(crate) struct Route {
     pub(crate) large_body_bytes: Option<usize>,
     /// The change does not queue behind other changes.
     pub(crate) is_urgent: bool,
+    /// The change concerns the cluster. It has its own lane, and takes [`UNTIL_HEADER`].
+    pub(crate) is_of_cluster: bool,
     /// The read takes the parameter `stale`.
     pub(crate) takes_stale: bool,
     pub(crate) parameters: &'static [Parameter],
@@ -110,6 +113,7 @@ impl Route {
             needs_body: false,
             large_body_bytes: None,
             is_urgent: false,
+            is_of_cluster: false,
             takes_stale: false,
             parameters: &[],
             is_slow: false,
@@ -154,6 +158,10 @@ impl Route {
         Self { is_urgent: true, ..self }
     }
 
+    pub(crate) const fn of_cluster(self) -> Self {
+        Self { is_of_cluster: true, ..self }
+    }
+
     pub(crate) const fn stale(self) -> Self {
         Self { takes_stale: true, ..self }
     }
@@ -172,6 +180,16 @@ impl Route {
     pub(crate) fn small_change(&self, call: &Call) -> Option<Change> {
         let Handler::Change(parse) = self.handler else { return None };
         (call.body.len() <= STOP_BYTES_MAX).then(|| parse(call).ok())?
+    }
+
+    /// When the caller of a change is answered.
+    pub(crate) fn until(&self, call: &Call) -> Result<Until, Problem> {
+        match call.header(UNTIL_HEADER).filter(|_| self.is_of_cluster).as_deref() {
+            None if matches!(self.handler, Handler::Operation(_)) => Ok(Until::Started),
+            None | Some("in-force") => Ok(Until::InForce),
+            Some("accepted") => Ok(Until::Accepted),
+            Some(_) => Err(Problem::malformed(format!("{UNTIL_HEADER} is accepted or in-force."))),
+        }
     }
 
     pub(crate) fn is_change(&self) -> bool {

@@ -51,10 +51,15 @@ pub(crate) static ROUTES: &[Route] = &[
     read::<String>("GET /metrics/compat", "Ready-made rates and averages", metrics::compat)
         .media("text/plain")
         .public(),
-    read::<Status>("GET /admin/status", "The state of the node", read_handlers::status).public(),
-    read::<Replication>("GET /admin/replication_status", "Role, term and lag", |api, _| {
-        ok(&api.node.health().replication)
-    }),
+    read::<Status>("GET /admin/status", "The state of the node", read_handlers::status)
+        .query(read_handlers::QUICK_STATUS)
+        .public(),
+    read::<Replication>(
+        "GET /admin/replication_status",
+        "Role, term and lag",
+        read_handlers::replication,
+    )
+    .query(read_handlers::QUICK_REPLICATION),
     read::<read_handlers::Latency>(
         "GET /admin/latency",
         "Latency by stage",
@@ -224,7 +229,7 @@ pub(crate) static ROUTES: &[Route] = &[
     .stale()
     .role(Gateway),
     read::<FixFeed>("GET /admin/fix/feed", "Whether the feed shows whole books", |api, _| {
-        ok(&api.node.fix_feed()?)
+        ok(&api.matching()?.fix_feed()?)
     })
     .slow()
     .role(Gateway),
@@ -262,11 +267,11 @@ pub(crate) static ROUTES: &[Route] = &[
     }),
     read::<Audit>("GET /admin/audit", "The audit trail", read_handlers::audit),
     read::<Configuration>("GET /admin/config", "The configuration in force", |api, _| {
-        ok(&api.node.configuration())
+        ok(&api.matching()?.configuration())
     })
     .role(Operator),
     read::<ConfigCheck>("POST /admin/config/validate", "Check a configuration", |api, call| {
-        ok(&api.node.check_configuration(call.json::<ConfigText>()?.text.as_deref()))
+        ok(&api.matching()?.check_configuration(call.json::<ConfigText>()?.text.as_deref()))
     })
     .takes::<ConfigText>()
     .large()
@@ -412,40 +417,49 @@ pub(crate) static ROUTES: &[Route] = &[
     change("POST /admin/ack_rule", "Change the acknowledgement rule", |call| {
         call.json().map(Change::SetAckRule)
     })
-    .needs::<AckRule>(),
+    .needs::<AckRule>()
+    .of_cluster(),
     change("POST /admin/transfer_leadership", "Hand over to another node", |call| {
         call.json().map(Change::Transfer)
     })
-    .takes::<Transfer>(),
+    .takes::<Transfer>()
+    .of_cluster(),
     change("POST /admin/promote_to_primary", "Take over from the primary", |call| {
         bare(call, Change::Promote)
-    }),
+    })
+    .of_cluster(),
     change("POST /admin/maintenance", "Enter or leave maintenance", |call| {
         call.json().map(Change::Maintenance)
     })
-    .needs::<Maintenance>(),
+    .needs::<Maintenance>()
+    .of_cluster(),
     change("POST /admin/symbol_move", "Take a step of a symbol's move between clusters", |call| {
         call.json().map(Change::Move)
     })
     .needs::<SymbolMove>()
     .large(),
     operation("POST /admin/join_cluster", "Add a member", |call| call.json().map(Change::Join))
-        .needs::<Join>(),
+        .needs::<Join>()
+        .of_cluster(),
     operation("POST /admin/leave_cluster", "Remove a member", |call| {
         call.json().map(Change::Leave)
     })
-    .needs::<Leave>(),
+    .needs::<Leave>()
+    .of_cluster(),
     operation("POST /admin/member_role", "Make a member a voter or a learner", |call| {
         call.json().map(Change::SetRole)
     })
-    .needs::<RoleChange>(),
+    .needs::<RoleChange>()
+    .of_cluster(),
     operation("POST /admin/upgrade", "Switch to the newest matching rules", |call| {
         bare(call, Change::Upgrade)
-    }),
+    })
+    .of_cluster(),
     operation("POST /admin/verify", "Compare the state of all members", |call| {
         call.json().map(Change::Verify)
     })
-    .takes::<Verify>(),
+    .takes::<Verify>()
+    .of_cluster(),
     operation("POST /admin/snapshot", "Write a snapshot", |call| bare(call, Change::Snapshot)),
     operation("POST /admin/backup", "Write a backup", |call| bare(call, Change::Backup)),
 ];

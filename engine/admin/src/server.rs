@@ -8,7 +8,7 @@ use crate::access_control::{self, Access, GUEST, Remote, User};
 use crate::authenticated_request::{Call, Reply};
 use crate::change_pipeline::{Changes, Until};
 use crate::fix_routes::TABLE_ROUTE;
-use crate::handler_state::{Api, READERS_MAX, STOPS_MAX};
+use crate::handler_state::{Api, CLUSTER_CHANGES_MAX, READERS_MAX, STOPS_MAX};
 use crate::node_trait::Node;
 use crate::read_handlers;
 use crate::route_definition::{Handler, Route};
@@ -59,7 +59,7 @@ type LastUsed = Arc<Mutex<Option<Instant>>>;
 /// # Errors
 /// If the system refuses a thread or a file descriptor.
 pub fn serve(
-    listener: std::net::TcpListener,
+    listener: Option<std::net::TcpListener>,
     socket: Option<std::os::unix::net::UnixListener>,
     node: Arc<dyn Node>,
     changes: Arc<Changes>,
@@ -67,7 +67,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(3 * READERS_MAX + 3 + 3 * STOPS_MAX)
+        .max_blocking_threads(3 * READERS_MAX + 3 + 3 * STOPS_MAX + 2 * CLUSTER_CHANGES_MAX)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     let api = Arc::new(Api::new(node, changes));
@@ -77,13 +77,15 @@ pub fn serve(
         socket.set_nonblocking(true)?;
         tokio::spawn(accept_on_socket(UnixListener::from_std(socket)?, router.clone()));
     }
-    listener.set_nonblocking(true)?;
-    let listener = TcpListener::from_std(listener)?;
+    if let Some(listener) = listener {
+        listener.set_nonblocking(true)?;
+        tokio::spawn(accept_on_port(TcpListener::from_std(listener)?, api, router));
+    }
     drop(context);
     // Tokio panics if it cannot start its first pool thread. Start it now, not during trading.
     drop(runtime.spawn_blocking(|| ()));
     let thread = std::thread::Builder::new().name("gavel-admin".into());
-    thread.spawn(move || runtime.block_on(accept_on_port(listener, api, router)))?;
+    thread.spawn(move || runtime.block_on(std::future::pending::<()>()))?;
     Ok(())
 }
 
@@ -218,6 +220,10 @@ async fn handle(
     let (mut call, large) = read(&api, &access, (route, &connection), request).await?;
     let gate = match (route.is_change(), route.is_urgent) {
         (true, true) => &api.urgent,
+        (true, false) if route.is_of_cluster => match (route.handler, route.until(&call)?) {
+            (Handler::Operation(_), Until::InForce) => &api.cluster_operations,
+            _ => &api.cluster,
+        },
         (true, false) if route.request == TRANSFERS_ROUTE => &api.transfers,
         (true, false) => match route.small_change(&call) {
             Some(change) if change.is_quick_emergency() => &api.stops,
@@ -262,8 +268,9 @@ fn answer(api: &Api, route: &Route, call: &Call) -> Result<Reply, Problem> {
             }
             read(api, call).unwrap_or_else(Reply::from)
         }
-        Handler::Change(parse) => api.change(call, route.role, parse, Until::InForce),
-        Handler::Operation(parse) => api.change(call, route.role, parse, Until::Started),
+        Handler::Change(parse) | Handler::Operation(parse) => {
+            api.change(call, route.role, parse, route.until(call)?)
+        }
     };
     let reply = reply.with(REHEARSAL_HEADER, api.node.is_rehearsal().to_string());
     let Some(term) = term else { return Ok(reply) };

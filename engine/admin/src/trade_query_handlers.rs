@@ -109,7 +109,7 @@ pub(crate) fn export(api: &Api, call: &Call, export: Export) -> Result<Reply, Pr
         at_ns: call.query("at_ns")?,
         from: from.map_err(|_| Problem::invalid("Take `from` from the header Link."))?,
     };
-    let page = api.node.export(export, &query)?;
+    let page = api.matching()?.export(export, &query)?;
     let media_type = match query.format {
         RowFormat::Csv => "text/csv; charset=utf-8",
         RowFormat::Jsonl => JSON_LINES,
@@ -159,7 +159,7 @@ fn query_string(query: &TradeQuery) -> String {
 }
 
 pub(crate) fn market(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    let mut market = api.node.market(&list_query(call, MARKET)?)?;
+    let mut market = api.matching()?.market(&list_query(call, MARKET)?)?;
     if call.user.is_none() {
         crate::firms_data::market_for_guest(&mut market);
     }
@@ -167,7 +167,7 @@ pub(crate) fn market(api: &Api, call: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn exposure(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.exposure(&list_query(call, EXPOSURE)?)?)
+    ok(&api.matching()?.exposure(&list_query(call, EXPOSURE)?)?)
 }
 
 fn list_query(call: &Call, known: &[Parameter]) -> Result<ListQuery, Problem> {

@@ -11,7 +11,7 @@ use gavel_api::model::{AccountLimits, Calendar, Change, Empty, Firm, VenueChange
 type Parsed = Result<Change, Problem>;
 
 pub(crate) fn show(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    let mut file = api.node.venue_file(consistency(call)?)?;
+    let mut file = api.matching()?.venue_file(consistency(call)?)?;
     if call.user().require(Role::Gateway).is_err() {
         file.fix_session.iter_mut().for_each(|session| session.password_hash = None);
     }
@@ -23,11 +23,11 @@ pub(crate) fn show(api: &Api, call: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn calendars(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.calendars(consistency(call)?)?)
+    ok(&api.matching()?.calendars(consistency(call)?)?)
 }
 
 pub(crate) fn firms(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    let mut answer = api.node.firms(consistency(call)?)?;
+    let mut answer = api.matching()?.firms(consistency(call)?)?;
     if call.user().is_viewer() {
         answer.firms.iter_mut().for_each(|it| firms_data::hide_in_firm(&mut it.firm));
     }
@@ -35,11 +35,11 @@ pub(crate) fn firms(api: &Api, call: &Call) -> Result<Reply, Problem> {
 }
 
 pub(crate) fn keys(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    ok(&api.node.keys(consistency(call)?)?)
+    ok(&api.matching()?.keys(consistency(call)?)?)
 }
 
 pub(crate) fn audit(api: &Api, call: &Call) -> Result<Reply, Problem> {
-    let mut audit = api.node.venue_audit(call.query("after")?, consistency(call)?)?;
+    let mut audit = api.matching()?.venue_audit(call.query("after")?, consistency(call)?)?;
     if call.user().is_viewer() {
         firms_data::hide_in_venue_audit(&mut audit);
     }

@@ -4,6 +4,7 @@
 //! Limits: [`RESPONSE_BYTES_MAX`]. Each request has a connection of its own, except in
 //! failover_client.rs.
 
+use crate::model::{Replication, Status};
 use crate::problem_details::Problem;
 use crate::tls::{self, Identity, Stream};
 use crate::{SOCKET_FILE, URL_FILE, lock, unix_socket};
@@ -44,6 +45,9 @@ pub const PROOF_HEADER: &str = "gavel-history-proof";
 /// The HTTP header in which an answer says whether its node is a rehearsal, and a request whether
 /// it is meant for one: `true` or `false`.
 pub const REHEARSAL_HEADER: &str = "gavel-rehearsal";
+/// The HTTP header in which a change of the cluster says when it is to be answered: `accepted` or
+/// `in-force`.
+pub const UNTIL_HEADER: &str = "gavel-until";
 /// The code with which a node refuses a caller that has seen a term of a newer history.
 pub const OLDER_HISTORY: &str = "older_history";
 
@@ -273,6 +277,15 @@ impl Client {
         })
     }
 
+    /// A client of the Unix socket in a data directory.
+    ///
+    /// # Errors
+    /// If the system refuses a file descriptor.
+    pub fn on_socket(directory: &Path, timeout: Duration) -> Result<Self, Error> {
+        let url = format!("{UNIX}{}", directory.join(SOCKET_FILE).display());
+        Ok(Self { timeout, ..Self::new(&url, &Credentials::default())? })
+    }
+
     /// The URL that this client was made for.
     #[must_use]
     pub fn url(&self) -> &str {
@@ -340,6 +353,26 @@ impl Client {
             seen.learn(&response)?;
         }
         Ok(response)
+    }
+
+    /// The node's status with its health issues. The node reads no table for it.
+    ///
+    /// # Errors
+    /// The node's [`Problem`] if it refuses; else as [`Client::send`].
+    pub fn quick_status(&self) -> Result<Status, Error> {
+        self.read("GET /admin/status?quick=true")
+    }
+
+    /// A member's view of its cluster, without the figures that come from samples.
+    ///
+    /// # Errors
+    /// As [`Client::quick_status`].
+    pub fn quick_replication(&self) -> Result<Replication, Error> {
+        self.read("GET /admin/replication_status?quick=true")
+    }
+
+    fn read<T: serde::de::DeserializeOwned>(&self, request: &str) -> Result<T, Error> {
+        Ok(serde_json::from_value(self.send(request, &[], "")?.json()?)?)
     }
 
     /// Fetches a page of an export, by its path and query.

@@ -6,10 +6,8 @@
 
 use crate::shared_state::Hub;
 use gavel_api::model::Severity::{Critical, Warning};
-use gavel_api::model::{HealthIssue, Severity};
+use gavel_api::model::{ClusterRole, HealthIssue, Severity};
 use gavel_contract::ReplicatedLog;
-use gavel_node::control::{Answer, Request};
-use gavel_node::membership_requests::Role;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -62,8 +60,8 @@ fn own(hub: &Hub) -> Vec<HealthIssue> {
     let service = &mut *hub.service.borrow_mut();
     let access = hub.access.borrow();
     let member = hub.member.borrow();
-    let own = member.as_ref().and_then(|it| it.members.iter().find(|own| own.node == it.node));
-    if own.is_some_and(|own| own.role == Role::Witness) {
+    let own = member.as_ref().and_then(|it| it.member(it.node));
+    if own.is_some_and(|own| own.is(ClusterRole::Witness)) {
         let summary = "This node is a witness: it has no copy of the store, and serves no client.";
         add(Warning, NOT_JOINED, summary.into(), "Give clients only the other nodes' addresses.");
     } else if !service.serves_own_copy() && hub.started.elapsed() > Duration::from_secs(1) {
@@ -135,17 +133,18 @@ pub(crate) async fn monitor(hub: Rc<Hub>, mut joining_file: Option<PathBuf>) {
         ticks.tick().await;
         hub.diagnosis.report(own(&hub));
         let joined = joining_file.take_if(|_| hub.service.borrow().has_caught_up());
-        let control = Arc::clone(&hub.control);
+        let node = Arc::clone(&hub.node);
         let asked = tokio::task::spawn_blocking(move || {
             // If the marker file cannot be removed, the next start only waits for the cluster once
             // more.
             let _ = joined.map(std::fs::remove_file);
-            control(Request::Status)
+            node.view()
         });
-        let Ok(Answer::Status(status)) = asked.await else { continue };
-        let own = status.members.iter().find(|member| member.node == status.node);
-        hub.is_learner.set(own.is_some_and(|it| it.role == Role::Learner));
-        hub.set_removed(status.superseded || own.is_some_and(|it| it.state == "removed"));
+        let Ok(Some(status)) = asked.await else { continue };
+        let own = status.member(status.node);
+        hub.is_learner.set(own.is_some_and(|it| it.is(ClusterRole::Learner)));
+        let is_superseded = status.directories.superseded.contains(&status.node);
+        hub.set_removed(is_superseded || own.is_some_and(|it| it.state == "removed"));
         hub.member.replace(Some(status));
     }
 }

@@ -118,14 +118,14 @@ fn node(hub: &Hub, page: &mut Text) {
     let Some(member) = &*hub.member.borrow() else { return };
     let applied = hub.service.borrow_mut().log().applied().1.0;
     let help = "Committed records that this node knows of and has not applied.";
-    page.gauge("apply_lag_records", help).value(member.commit.saturating_sub(applied));
+    page.gauge("apply_lag_records", help).value(member.commit_index.saturating_sub(applied));
     page.gauge("peer_lag_records", "On the leader: records that a member has not received.");
     for peer in &member.peers {
-        page.labelled(&[("peer", &peer.node.to_string())], peer.behind);
+        page.labelled(&[("peer", &peer.node.to_string())], member.behind(peer));
     }
     page.gauge("peer_up", "On the leader: 1 if a member answers heartbeats.");
     for peer in &member.peers {
-        page.labelled(&[("peer", &peer.node.to_string())], u8::from(peer.answers));
+        page.labelled(&[("peer", &peer.node.to_string())], u8::from(!peer.silent));
     }
 }
 

@@ -2,14 +2,12 @@
 
 use crate::shared_state::Hub;
 use crate::{health_issues, probes};
-use gavel_api::model::Severity;
+use gavel_api::model::{ClusterRole, Severity};
 use gavel_contract::ReplicatedLog;
 use gavel_directory::Error;
 use gavel_directory::etcd::*;
 use gavel_directory::limits::REQUEST_TIMEOUT_MS;
 use gavel_directory::protocol::{Call, Reply, ServingStatus};
-use gavel_node::control::{Answer, Request};
-use gavel_node::membership_requests::Role;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -112,14 +110,14 @@ fn status(hub: &Hub) -> StatusResponse {
 }
 
 fn members(hub: &Hub) -> Result<MembersResponse, Error> {
-    let Answer::Status(status) = (hub.control)(Request::Status) else { return Err(Error::Timeout) };
+    let status = hub.node.view().ok_or(Error::Timeout)?;
     let scheme = if hub.access.borrow().takes_plaintext() { "http" } else { "https" };
     let members = status.members.iter().filter(|it| it.state != "removed").map(|it| Member {
         id: it.node.into(),
         name: format!("node-{}", it.node),
-        peer_urls: vec![format!("gavel://{}", it.address)],
-        client_urls: vec![format!("{scheme}://{}", it.orders)],
-        is_learner: it.role == Role::Learner,
+        peer_urls: it.address.iter().map(|address| format!("gavel://{address}")).collect(),
+        client_urls: it.orders.iter().map(|orders| format!("{scheme}://{orders}")).collect(),
+        is_learner: it.is(ClusterRole::Learner),
     });
     Ok(MembersResponse { header: done(hub).header, members: members.collect() })
 }
@@ -129,12 +127,10 @@ pub(crate) async fn move_leader(hub: &Hub, target: u64) -> Result<Reply, Error> 
     if now.leader != now.header.member_id {
         return Err(Error::NotLeader);
     }
-    let to = Some(u8::try_from(target).map_err(|_| Error::BadTransferee)?);
-    let control = std::sync::Arc::clone(&hub.control);
-    let transfer = move || control(Request::Transfer(to));
-    if target != now.leader
-        && !matches!(tokio::task::spawn_blocking(transfer).await, Ok(Answer::Transferring(_)))
-    {
+    let to = u8::try_from(target).map_err(|_| Error::BadTransferee)?;
+    let node = std::sync::Arc::clone(&hub.node);
+    let transfer = move || node.transfer(to);
+    if target != now.leader && !matches!(tokio::task::spawn_blocking(transfer).await, Ok(Ok(()))) {
         return Err(Error::BadTransferee);
     }
     let mut ticks = tokio::time::interval(Duration::from_millis(1));

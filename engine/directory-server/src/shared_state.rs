@@ -4,14 +4,14 @@
 
 use crate::caller_authentication::Access;
 use crate::service_channel::{Framing, Mailboxes};
+use gavel_api::model::Replication;
 use gavel_contract::{Clock, ReplicatedLog};
 use gavel_directory::protobuf::Message;
 use gavel_directory::protocol::Call;
 use gavel_directory::service::{Identity, Service};
 use gavel_directory::{Directory, Error};
 use gavel_io::clock::SystemClock;
-use gavel_node::control;
-use gavel_node::directory_node::Hosted;
+use gavel_node::directory_node::{DirectoryMember, Hosted};
 use gavel_node::health_issues::Diagnosis;
 use gavel_pipeline::Replica;
 use std::cell::{Cell, RefCell};
@@ -45,10 +45,9 @@ pub(crate) struct Hub {
     pub(crate) mailboxes: RefCell<Mailboxes>,
     pub(crate) access: RefCell<Access>,
     pub(crate) address: SocketAddr,
-    /// Sends a control request to the replicator, and blocks for the answer.
-    pub(crate) control: Arc<dyn Fn(control::Request) -> control::Answer + Send + Sync>,
+    pub(crate) node: Arc<DirectoryMember>,
     /// The replicator's latest status of this node.
-    pub(crate) member: RefCell<Option<control::Status>>,
+    pub(crate) member: RefCell<Option<Replication>>,
     pub(crate) diagnosis: Arc<Diagnosis>,
     pub(crate) is_removed: Cell<bool>,
     pub(crate) is_learner: Cell<bool>,
@@ -83,7 +82,7 @@ impl Hub {
         (address, access): (SocketAddr, Access),
         bell: Arc<Bell>,
     ) -> Self {
-        let Hosted { replica, clock, control, diagnosis } = hosted;
+        let Hosted { replica, clock, node, diagnosis } = hosted;
         let mut service = Service::new(replica, identity, clock.now());
         crate::configure(&mut service, &access.files.settings);
         Self {
@@ -91,7 +90,7 @@ impl Hub {
             mailboxes: RefCell::default(),
             access: access.into(),
             address,
-            control,
+            node,
             diagnosis,
             member: RefCell::default(),
             is_removed: false.into(),

@@ -162,9 +162,9 @@ async fn send(hub: &Hub, (leader, term): (SocketAddr, u64)) -> Failure {
 fn host_name_of_leader(hub: &Hub) -> Option<String> {
     let (leader, _) = hub.service.borrow_mut().log().leadership().leader?;
     let status = hub.member.borrow();
-    let address = status.as_ref()?.members.iter().find(|member| member.node == leader.0)?.orders;
-    let text = address.ip().is_none().then(|| address.to_string())?;
-    Some(text.rsplit_once(':')?.0.into())
+    let address = status.as_ref()?.member(leader.0)?.orders.as_ref()?;
+    let (host, _) = address.rsplit_once(':')?;
+    address.parse::<SocketAddr>().is_err().then(|| host.into())
 }
 
 /// Connects to the leader. Also returns the proof of the cluster key for this connection.

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `cli` | what `gaveld` does for each flag |
 //! | `run` | the life cycle: open, recover, serve, stop; threads and signals |
-//! | `admin` | the handlers of the admin API and of the control socket |
+//! | `admin` | the handlers of the admin API |
 //! | `venue` | the reference data: its reads, its changes, and its sync thread |
 //! | `observe` | probes on the hot threads; the status and the health issues |
 //! | `accepted_client_keys` | the clients' keys that this node accepts |
@@ -15,7 +15,6 @@
 //! | `cluster` | a member's replicator and peer network |
 //! | `disk` | opening, checking and repairing a data directory |
 //! | `poison` | detecting a record at which the machine panics or hangs |
-//! | `control` | the control socket's messages, and its client |
 //! | `start` | flags and files -> a checked `Start`; checks of the host |
 //! | `events` | the event log |
 //! | `poll_with_deadline` | polling with a deadline |
@@ -32,7 +31,6 @@ mod accepted_client_keys;
 mod admin;
 pub mod cli;
 mod cluster;
-pub mod control;
 mod disk;
 pub mod events;
 pub mod exit;
@@ -47,8 +45,10 @@ mod venue_identity;
 pub mod void_poison_record;
 
 pub use accepted_client_keys::log_refusal;
+pub use admin::await_members;
+pub use cluster::refusal_messages::TRY_AGAIN;
 pub use cluster::site_switch_checks;
-pub use control::{digest_comparison, membership_requests};
+pub use cluster::staleness::why_stale;
 pub use observe::health_issues;
 pub use run::{directory_node, matching_node};
 pub use start::{directory_server_credentials, resource_checks};

@@ -17,12 +17,12 @@ use crate::hosts::{Hosts, Net};
 use crate::node::{PrivateNode, Setup, own_binary, scratch_dir};
 use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::URL_FILE;
-use gavel_api::client::{Client, Credentials};
+use gavel_api::client::{Client, Credentials, UNTIL_HEADER};
+use gavel_api::model::{Replication, Status};
 use gavel_client::feed::FeedConfig;
 use gavel_config::{FeedSettings, Settings};
 use gavel_contract::ClusterTiming;
 use gavel_io::free_ports::free_address;
-use gavel_node::control::{Answer, Request, Status, ask};
 use gavel_types::FeedChannel;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -30,9 +30,12 @@ use std::ops::RangeInclusive;
 use std::os::fd::AsFd;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// How many nodes a private cluster may have.
 pub const NODES: RangeInclusive<u8> = 1..=7;
+/// Longest wait for an answer on a node's socket.
+const SOCKET_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How to start a private cluster.
 #[derive(Clone, Debug)]
@@ -218,9 +221,9 @@ impl PrivateCluster {
         self.member(addr).ok()?.peers
     }
 
-    /// A node's status, from its control socket; None if it does not answer.
+    /// A node's view of the cluster; None if it does not answer.
     #[must_use]
-    pub fn status(&self, addr: SocketAddr) -> Option<Status> {
+    pub fn status(&self, addr: SocketAddr) -> Option<Replication> {
         status_of(self.data(addr)?)
     }
 
@@ -362,11 +365,27 @@ impl PrivateCluster {
     }
 }
 
-/// The status of the cluster member with this data directory; None if it does not answer.
+/// The status of the node with this data directory; None if it does not answer.
 #[must_use]
-pub fn status_of(data: &Path) -> Option<Status> {
-    match ask(data, Request::Status) {
-        Ok(Answer::Status(status)) => Some(status),
-        _ => None,
-    }
+pub fn node_status(data: &Path) -> Option<Status> {
+    Client::on_socket(data, SOCKET_TIMEOUT).ok()?.quick_status().ok()
+}
+
+/// The view of the cluster member with this data directory; None if it does not answer.
+#[must_use]
+pub fn status_of(data: &Path) -> Option<Replication> {
+    Client::on_socket(data, SOCKET_TIMEOUT).ok()?.quick_replication().ok()
+}
+
+/// Begins a change of the cluster by `POST /admin/ROUTE` at the node with this data directory. It
+/// does not wait for the effect.
+///
+/// # Errors
+/// If the node refuses, or does not answer.
+pub fn begin_change(data: &Path, route: &str, body: &str) -> Result<()> {
+    let request = format!("POST /admin/{route}");
+    let client = Client::on_socket(data, SOCKET_TIMEOUT);
+    let response = client.and_then(|it| it.send(&request, &[(UNTIL_HEADER, "accepted")], body));
+    response.map_err(|error| anyhow!(error))?.json()?;
+    Ok(())
 }

@@ -46,7 +46,7 @@
   gavel_health:
     members: "{{ gavel_listed }}"
     timeout_s: "{{ gavel_preflight_timeout_s }}"
-    data_dir: "{{ gavel_data_dir if gavel_can_compare else omit }}"
+    data_dir: "{{ gavel_data_dir if gavel_can_compare and not gavel_host.get('program_replaced') else omit }}"
   when: "'healthy' in gavel_steps and inventory_hostname == gavel_voters[0].host"
 
 - name: Group the nodes by state

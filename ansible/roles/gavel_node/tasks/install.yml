@@ -12,6 +12,7 @@
   ansible.builtin.apt:
     deb: "{{ gavel_node_deb }}"
     allow_downgrade: true
+  register: gavel_node_installed
   when: not ansible_check_mode
 
 - name: Show the change of version

@@ -15,8 +15,8 @@ use gavel_benches::figures::Times;
 use gavel_benches::orders::Flow;
 use gavel_command::pause::pause;
 use gavel_io::cpu;
+use gavel_lab::cluster::begin_change;
 use gavel_lab::hosts::Net;
-use gavel_node::control::{Request, ask};
 use nix::errno::Errno;
 use nix::net::if_::if_nametoindex;
 use nix::sched::{CpuSet, sched_setaffinity};
@@ -111,7 +111,8 @@ fn lead_spinning(cluster: &mut Cluster, cpu: usize) -> Result<(u8, Flow)> {
     while cluster.nodes.status(address).is_none_or(|status| status.leader != Some(node)) {
         ensure!(began.elapsed() < TIMEOUT, "node {node} does not become the primary");
         // The primary refuses until the standby has caught up.
-        ask(cluster.nodes.data(first).context("no node")?, Request::Transfer(Some(node)))?;
+        let data = cluster.nodes.data(first).context("no node")?;
+        let _ = begin_change(data, "transfer_leadership", &format!(r#"{{"to":{node}}}"#));
         pause(RETRY);
     }
     let flow = cluster.session(2)?;

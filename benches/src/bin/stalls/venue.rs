@@ -118,7 +118,9 @@ impl Venue {
         let cluster = PrivateCluster::start_venue(&own_binary()?, &setup, None, "")?;
         let (node, term) = WAIT.find("a primary of all nodes", || {
             let is_whole = |addr: &SocketAddr| {
-                cluster.status(*addr).is_some_and(|it| it.serves && it.voters == usize::from(nodes))
+                cluster
+                    .status(*addr)
+                    .is_some_and(|it| it.primary && it.voters == usize::from(nodes))
             };
             let node = cluster.addrs().into_iter().find(|addr| nodes == 1 || is_whole(addr));
             Ok(node

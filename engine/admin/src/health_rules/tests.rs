@@ -82,9 +82,7 @@ fn member(state: &str, links: [Link; 2]) -> Replication {
         node,
         state: state.into(),
         link,
-        orders: None,
-        admin_url: None,
-        unencrypted: false,
+        ..ClusterMember::default()
     };
     Replication {
         node: 1,

@@ -243,7 +243,7 @@ mod tests {
             link: Link::Unknown,
             orders: Some(format!("n{node}:9010")),
             admin_url: Some(format!("https://n{node}")),
-            unencrypted: false,
+            ..ClusterMember::default()
         });
         let view = Replication {
             node: place as u8 + 1,

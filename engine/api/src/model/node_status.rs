@@ -2,7 +2,7 @@
 
 use super::data_directories::{Directories, PendingLimit, SnapshotTransfer};
 use super::venue_controls::{Scope, Session};
-use super::{Archive, Bypass, Feed, TableUse, Totals};
+use super::{Archive, Bypass, Feed, TableUse, Totals, Verification};
 use crate::histogram::Histogram;
 use std::collections::BTreeMap;
 
@@ -115,6 +115,18 @@ documents! {
         pub primary: bool,
         /// The acknowledgement rule.
         pub ack: String,
+        /// The record that set the rule; 0 if the rule comes from the configuration.
+        #[serde(default)]
+        pub ack_since: u64,
+        /// The named rule whose guarantee equals that of the rule in force.
+        #[serde(default)]
+        pub promise: String,
+        /// If `promise` is local or memory: the most acknowledged records that may be lost.
+        #[serde(default)]
+        pub local_records_max: u64,
+        /// If `promise` is local or memory: the greatest age of a record that may be lost (ms).
+        #[serde(default)]
+        pub local_ms_max: u64,
         /// Voters that the rule needs, if it names a number; otherwise 0.
         #[serde(default)]
         pub ack_copies: usize,
@@ -139,6 +151,9 @@ documents! {
         /// Since its start, this standby has not yet applied what the primary had committed.
         #[serde(default)]
         pub catching_up: bool,
+        /// This member cannot write its log, and so does not lead.
+        #[serde(default)]
+        pub cannot_write: bool,
         /// Part of the log was damaged and is being fetched again.
         pub repairing: bool,
         /// Why this node avoids leading although it is not in maintenance.
@@ -169,6 +184,15 @@ documents! {
         pub lacking_limits: Vec<u8>,
         /// The last comparison of the members' states.
         pub state_hash: Option<StateHash>,
+        /// The same comparison in full, with the members' checks of their files.
+        #[serde(default)]
+        pub verification: Verification,
+        /// The version of the matching rules in this member's log.
+        #[serde(default)]
+        pub matching_rules: u32,
+        /// The newest version of the matching rules that this member supports.
+        #[serde(default)]
+        pub matching_rules_max: u32,
         /// The other members. Only the leader has this view.
         pub peers: Vec<Peer>,
         /// All members as this node knows them, itself and removed ones included.
@@ -225,10 +249,27 @@ documents! {
         },
     }
 
+    /// What a member does.
+    #[derive(Copy, Eq)]
+    #[serde(rename_all = "snake_case")]
+    pub enum ClusterRole {
+        /// Holds a copy of the log, votes, and may lead.
+        Voter,
+        /// Holds a copy of the log and never counts towards a majority.
+        Learner,
+        /// Votes and holds no copy.
+        Witness,
+    }
+
     /// A member, and this node's connection to it.
+    #[derive(Default)]
     pub struct ClusterMember {
         /// The member's node id.
         pub node: u8,
+        /// The role that the member has, or is to get. Release 0.5.0 leaves it out.
+        pub role: Option<ClusterRole>,
+        /// Where other nodes reach the member, as HOST:PORT. Release 0.5.0 leaves it out.
+        pub address: Option<String>,
         /// joining, active, leaving or removed.
         pub state: String,
         /// The result of the last attempt to connect to it.
@@ -242,13 +283,20 @@ documents! {
         /// Frames to the member are not encrypted, because it runs an older build.
         #[serde(default)]
         pub unencrypted: bool,
+        /// The member is connected, and its `reports.store_mib` is 0.
+        #[serde(default)]
+        pub stores_no_reports: bool,
+        /// The member is connected, and its `trades.store_mib` is 0.
+        #[serde(default)]
+        pub stores_no_trades: bool,
     }
 
     /// The result of an attempt to connect to a member.
-    #[derive(Copy, Eq)]
+    #[derive(Copy, Default, Eq)]
     #[serde(rename_all = "snake_case")]
     pub enum Link {
         /// No attempt has ended.
+        #[default]
         Unknown,
         /// The attempt succeeded.
         Connected,
@@ -279,6 +327,9 @@ documents! {
         pub voter: bool,
         /// The peer sent a message within the last second or election timeout.
         pub reachable: bool,
+        /// The peer has left the last heartbeats unanswered.
+        #[serde(default)]
+        pub silent: bool,
         /// The duties in which the peer makes no progress.
         #[serde(default)]
         pub failed_duties: Vec<FailedDuty>,
@@ -536,7 +587,53 @@ impl FailedDuty {
     }
 }
 
+impl Peer {
+    /// True if the peer answers heartbeats and can store records.
+    #[must_use]
+    pub fn is_up(&self) -> bool {
+        !self.silent && FailedDuty::can_store(&self.failed_duties)
+    }
+}
+
+impl std::fmt::Display for ClusterRole {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::Voter => "voter",
+            Self::Learner => "learner",
+            Self::Witness => "witness",
+        })
+    }
+}
+
+impl ClusterMember {
+    /// True if the member has this role, or is to get it.
+    #[must_use]
+    pub fn is(&self, role: ClusterRole) -> bool {
+        self.role == Some(role)
+    }
+}
+
+impl std::fmt::Display for ClusterMember {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let parts = [
+            self.role.map(|role| role.to_string()),
+            Some(self.state.clone()),
+            self.address.as_ref().map(|address| format!("address {address}")),
+            self.orders.as_ref().map(|orders| format!("orders {orders}")),
+        ];
+        let parts: Vec<_> = parts.into_iter().flatten().collect();
+        write!(f, "node {}: {}", self.node, parts.join(", "))
+    }
+}
+
 impl Replication {
+    /// The number of records that a peer has not received yet. A witness needs none.
+    #[must_use]
+    pub fn behind(&self, peer: &Peer) -> u64 {
+        let is_witness = self.member(peer.node).is_some_and(|it| it.is(ClusterRole::Witness));
+        if is_witness { 0 } else { self.last_index.saturating_sub(peer.received_index) }
+    }
+
     /// The member with this id.
     #[must_use]
     pub fn member(&self, node: u8) -> Option<&ClusterMember> {

@@ -216,9 +216,9 @@ documents! {
         pub seq: u64,
         /// When it ended (Unix milliseconds).
         pub time_ms: u64,
-        /// The user's name, or `control socket`.
+        /// The user's name, or `etcd API`.
         pub actor: String,
-        /// The caller's address, or `control socket`.
+        /// The caller's address, `admin.sock` or `etcd API`.
         pub source: String,
         /// Method and path.
         pub request: String,

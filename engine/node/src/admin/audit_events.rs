@@ -1,14 +1,16 @@
 //! Shows each audit record in the event log, and a failure to store it as a health issue.
 
 use crate::events::event;
+use crate::observe::Examiner;
 use crate::observe::health_issues::Diagnosis;
 use gavel_admin::Changes;
 use gavel_api::model::AuditRecord;
-use std::path::Path;
 use std::sync::Arc;
 
-/// Creates the handler of operators' changes, with its audit trail in this data directory.
-pub(super) fn changes(data: &Path, diagnosis: Arc<Diagnosis>) -> Arc<Changes> {
+/// Creates the handler of operators' changes, with its audit trail in the data directory.
+pub(super) fn changes(examiner: &Examiner) -> Arc<Changes> {
+    let data = &examiner.start.settings.data_dir;
+    let diagnosis = Arc::clone(&examiner.diagnosis);
     Changes::new(data, Box::new(move |record, error| report(&diagnosis, record, error)))
 }
 

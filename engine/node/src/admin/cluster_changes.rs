@@ -1,28 +1,27 @@
 //! Changes of the cluster: leadership, maintenance, members, the acknowledgement rule, upgrades and
-//! verification. Every node accepts them, even a directory node or one without an admin API.
+//! verification. Every member accepts them, even a directory node or one without an admin port.
 //!
 //! Invariants: leadership goes only to a node that is reachable and caught up; no request here can
 //! make a primary without a majority.
-//! Not here: when a change counts as in force (control/await_completion.rs).
+//! Not here: when a change counts as in force (await_completion.rs).
 
+use super::await_completion::{Effect, Unfinished, await_effect, usual_timeout};
 use crate::cluster::membership_request_checks::objection;
 use crate::cluster::replicator_handle::ReplicatorHandle;
-use crate::control::membership_requests::{self, Role};
-use crate::control::{
-    Answer, Effect, Request, Status, Unfinished, await_effect, refusal_messages, usual_timeout,
-};
+use crate::cluster::start_member::Member;
+use crate::cluster::{member_changes, refusal_messages};
 use crate::observe::api_conversions::not_primary;
 use crate::observe::status_builder::Examiner;
 use crate::observe::table_rows::Selection;
 use crate::poll_with_deadline::{OPERATION_TIMEOUT, wait};
 use gavel_admin::Progress;
-use gavel_api::Problem;
-use gavel_api::model::{Applied, Change, FailedDuty, Join, Peer, Replication};
+use gavel_api::model::{Applied, Change, ClusterRole, FailedDuty, Peer, Replication};
+use gavel_api::{Problem, lock};
 use gavel_contract::CopyRule;
-use gavel_replication::RuleRefusal;
-use gavel_types::{Feature, NodeId, RulesVersion, SetAck};
-use std::sync::Arc;
+use gavel_replication::{ControlRequest, MemberChange, RuleRefusal};
+use gavel_types::{Feature, NodeId, RulesVersion};
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 /// Present in the data directory while the node is in maintenance.
@@ -37,29 +36,29 @@ pub(super) struct Cluster {
     pub(super) examiner: Arc<Examiner>,
     /// The handle for requests to the replicator; `None` on a single node.
     pub(super) replicator: Option<Arc<ReplicatorHandle>>,
+    /// Held while [`MAINTENANCE_FILE`] and the node's state are changed together.
+    maintaining: Mutex<()>,
 }
 
 impl Cluster {
+    pub(super) fn new(examiner: Examiner, member: Option<&Member>) -> Arc<Self> {
+        let replicator = member.map(|member| Arc::clone(&member.control));
+        Arc::new(Self { examiner: Arc::new(examiner), replicator, maintaining: Mutex::default() })
+    }
+
     /// Checks a change of the cluster and begins it. A dry run only checks it.
     pub(super) fn begin(self: &Arc<Self>, change: &Change, dry_run: bool) -> Begun {
         match change {
             Change::Transfer(transfer) => self.transfer(transfer.to, dry_run),
             Change::Promote => self.promote(dry_run),
             Change::Maintenance(maintenance) => self.maintain(maintenance.enabled, dry_run),
-            Change::Join(join) => self.change_members(addition(join)?, dry_run),
-            Change::Leave(leave) => self
-                .change_members(membership_requests::Change::Remove { node: leave.node }, dry_run),
-            Change::SetRole(change) => {
-                let role = if change.learner { Role::Learner } else { Role::Voter };
-                self.change_members(
-                    membership_requests::Change::SetRole { node: change.node, role },
-                    dry_run,
-                )
+            Change::Join(_) | Change::Leave(_) | Change::SetRole(_) => {
+                self.change_members(member_changes::parse(change)?, dry_run)
             }
             Change::SetAckRule(change) => self.set_rule(&change.rule, dry_run),
             Change::Upgrade => self.upgrade(dry_run),
             Change::Verify(verify) => self.verify(verify.wait_seconds, dry_run),
-            _ => unreachable!("{change:?} is not a change of the cluster"),
+            _ => Err(Problem::not_found("A directory node takes only changes of its cluster.")),
         }
     }
 
@@ -69,13 +68,13 @@ impl Cluster {
             return Ok(self.led_by(leader, false).into());
         }
         require_leader(&before)?;
-        let request = Request::Transfer(to);
+        let request = ControlRequest::Transfer(to.map(NodeId));
         self.check(request, "no_successor")?;
         let mut successor = successor(&self.examiner.replication(), to, self.lag_ms_max())?;
         if dry_run {
             return Ok(self.led_by(successor, true).into());
         }
-        if let Answer::Transferring(chosen) = self.ask(request)? {
+        if let Some(NodeId(chosen)) = self.ask(request)? {
             successor = chosen;
         }
         let summary = format!("Node {successor} is the primary.");
@@ -98,8 +97,8 @@ impl Cluster {
             return Err(Problem::conflict("maintenance", detail));
         }
         let before = self.status()?;
-        let own = before.members.iter().find(|member| member.node == view.node);
-        if own.is_some_and(|own| own.role != Role::Voter || own.state != "active") {
+        let own = before.member(view.node);
+        if own.is_some_and(|own| !own.is(ClusterRole::Voter) || own.state != "active") {
             let detail = "Only an active voter can be the primary.";
             return Err(Problem::conflict("no_successor", detail));
         }
@@ -108,8 +107,8 @@ impl Cluster {
         if dry_run {
             return Ok(expected.into());
         }
-        self.ask(Request::Promote)?;
-        Ok(self.handover(Request::Promote, before, expected))
+        self.ask(ControlRequest::Promote)?;
+        Ok(self.handover(ControlRequest::Promote, before, expected))
     }
 
     fn maintain(self: &Arc<Self>, enabled: bool, dry_run: bool) -> Begun {
@@ -133,6 +132,7 @@ impl Cluster {
         let before = hands_over.then(|| self.status()).transpose()?;
         let data = &self.examiner.start.settings.data_dir;
         let file = data.join(MAINTENANCE_FILE);
+        let _maintaining = lock(&self.maintaining);
         let stored = match (enabled, file.exists()) {
             (true, _) => std::fs::File::create(&file).and_then(|file| file.sync_all()),
             (false, true) => std::fs::remove_file(&file),
@@ -145,7 +145,8 @@ impl Cluster {
         let Some(before) = before else { return Ok(expected.into()) };
         let still_leads = "Leadership has not moved. This node is in maintenance, and hands over \
                            as soon as it can.";
-        Ok(self.pending((Request::Maintenance(true), before, None), expected, move |_, effect| {
+        let request = ControlRequest::Maintenance(true);
+        Ok(self.pending((request, before, None), expected, move |_, effect| {
             effect.result.map_err(|_| Problem::unconfirmed(still_leads))?;
             Ok(result(effect.status.leader))
         }))
@@ -162,40 +163,23 @@ impl Cluster {
     fn set_maintenance(&self, enabled: bool) -> Result<(), Problem> {
         self.examiner.is_in_maintenance.store(enabled, Relaxed);
         if self.replicator.is_some() {
-            self.ask(Request::Maintenance(enabled))?;
+            self.ask(ControlRequest::Maintenance(enabled))?;
         }
         Ok(())
     }
 
-    fn change_members(
-        self: &Arc<Self>,
-        change: membership_requests::Change,
-        dry_run: bool,
-    ) -> Begun {
-        let summary = match change {
-            membership_requests::Change::Add { node, replaces: None, .. } => {
-                format!("Node {node} is a member.")
-            }
-            membership_requests::Change::Add { node, replaces: Some(old), .. } => {
-                format!("Node {node} is a member in place of node {old}.")
-            }
-            membership_requests::Change::Remove { node } => {
-                format!("Node {node} has left the cluster; stop its process.")
-            }
-            membership_requests::Change::SetRole { node, role } => {
-                format!("Node {node} is a {}.", format!("{role:?}").to_lowercase())
-            }
-        };
+    fn change_members(self: &Arc<Self>, change: MemberChange, dry_run: bool) -> Begun {
+        let summary = member_changes::summary(&change);
         let before = self.status()?;
-        if change.is_in_force(&before) {
+        if member_changes::is_in_force(&change, &before) {
             return Ok(Applied::new(false, summary).into());
         }
         require_leader(&before)?;
         let expected = Applied::new(true, summary);
         if dry_run {
-            return self.ask(Request::CheckMembers(change)).map(|_| expected.into());
+            return self.ask(ControlRequest::CheckMembers(change)).map(|_| expected.into());
         }
-        self.propose(Request::Members(change), before, expected)
+        self.propose(ControlRequest::Members(change), before, expected)
     }
 
     fn set_rule(self: &Arc<Self>, text: &str, dry_run: bool) -> Begun {
@@ -206,8 +190,7 @@ impl Cluster {
         }
         let before = self.status()?;
         require_leader(&before)?;
-        let SetAck { durable, held, .. } = rule.into();
-        let request = Request::Rule { durable, held };
+        let request = ControlRequest::Rule(rule);
         self.check(request, "refused")?;
         let mut summary = format!("The acknowledgement rule is {rule}; it was {}.", before.ack);
         if before.ack.parse().is_ok_and(|old| rule.is_weaker_than(old, before.voters)) {
@@ -220,7 +203,7 @@ impl Cluster {
             return self.propose(request, before, expected);
         }
         let voters =
-            before.members.iter().filter(|it| it.role == Role::Voter && it.state != "removed");
+            before.members.iter().filter(|it| it.is(ClusterRole::Voter) && it.state != "removed");
         let why = rule.check(voters.count()).err().map(RuleRefusal::Bad);
         let is_early = rule == CopyRule::MEMORY
             && !RulesVersion(before.matching_rules).has(Feature::MemoryAck);
@@ -238,13 +221,13 @@ impl Cluster {
         let expected = Applied::new(changed, summary);
         let brings_tls = !RulesVersion(before.matching_rules).has(Feature::Tls)
             && RulesVersion(newest).has(Feature::Tls);
-        if brings_tls && self.examiner.has_venue && before.peers.iter().all(|it| it.answers) {
+        if brings_tls && self.examiner.has_venue && before.peers.iter().all(|it| !it.silent) {
             self.await_identity()?;
         }
         if !dry_run {
-            return self.propose(Request::UpgradeRules, before, expected);
+            return self.propose(ControlRequest::UpgradeRules, before, expected);
         }
-        let silent = before.peers.iter().find(|peer| changed && !peer.answers);
+        let silent = before.peers.iter().find(|peer| changed && peer.silent);
         let failed = before.peers.iter().find(|peer| changed && !peer.is_up());
         let why = silent.map(|peer| RuleRefusal::OldRules(NodeId(peer.node)));
         dry(expected, why.or(failed.map(|peer| RuleRefusal::CannotStore(NodeId(peer.node)))))
@@ -271,10 +254,10 @@ impl Cluster {
         if dry_run {
             return Ok(expected.into());
         }
-        self.ask(Request::Verify)?;
+        self.ask(ControlRequest::Verify)?;
         let timeout = wait_seconds.map(|it| Duration::from_secs(it.into()).min(OPERATION_TIMEOUT));
-        Ok(self.pending((Request::Verify, before, timeout), expected, |_, effect| {
-            let found = *effect.status.verification;
+        Ok(self.pending((ControlRequest::Verify, before, timeout), expected, |_, effect| {
+            let found = effect.status.verification;
             let summary = match found.agree {
                 true => format!("All members agree at record {}.", found.index),
                 false => "NOT confirmed: a member differs, is damaged or has not reported.".into(),
@@ -284,21 +267,39 @@ impl Cluster {
     }
 
     /// Sends a request to the replicator. `expected` is the answer once it has taken effect.
-    fn propose(self: &Arc<Self>, request: Request, before: Status, expected: Applied) -> Begun {
+    fn propose(
+        self: &Arc<Self>,
+        request: ControlRequest,
+        before: Replication,
+        mut expected: Applied,
+    ) -> Begun {
         self.ask(request)?;
+        let old_rule = before.ack.clone();
         Ok(self.pending((request, before, None), expected.clone(), move |_, effect| {
-            effect.result.map_err(|why| match why {
-                Unfinished::Lost(_) if matches!(request, Request::Members(_)) => {
+            effect.result.map_err(|why| match (request, &why) {
+                (ControlRequest::Members(_), Unfinished::Lost(_)) => {
                     Problem::conflict("removed", sentence(&why))
                 }
+                (ControlRequest::UpgradeRules, _) => Problem::unconfirmed(
+                    sentence(&why) + " The new version begins when a standby can take over.",
+                ),
                 _ => Problem::unconfirmed(sentence(&why)),
             })?;
-            let index = matches!(request, Request::Rule { .. }).then_some(effect.status.ack_since);
-            Ok(Applied { index, ..expected })
+            if matches!(request, ControlRequest::Rule(_)) {
+                expected.index = Some(effect.status.ack_since);
+                let risk = new_risk(&old_rule, &effect.status);
+                expected.summary.extend(risk.map(|risk| format!(" {risk}")));
+            }
+            Ok(expected)
         }))
     }
 
-    fn handover(self: &Arc<Self>, request: Request, before: Status, expected: Applied) -> Progress {
+    fn handover(
+        self: &Arc<Self>,
+        request: ControlRequest,
+        before: Replication,
+        expected: Applied,
+    ) -> Progress {
         self.pending((request, before, None), expected, |own, Effect { status, result }| {
             result.map_err(|why| Problem::unconfirmed(sentence(&why)))?;
             Ok(own.led_by(status.leader.unwrap_or(status.node), true))
@@ -308,7 +309,7 @@ impl Cluster {
     /// Builds a `Progress` that awaits a request's effect, which `conclude` turns into the answer.
     fn pending(
         self: &Arc<Self>,
-        (request, before, timeout): (Request, Status, Option<Duration>),
+        (request, before, timeout): (ControlRequest, Replication, Option<Duration>),
         expected: Applied,
         conclude: impl FnOnce(&Self, Effect) -> Result<Applied, Problem> + Send + 'static,
     ) -> Progress {
@@ -343,37 +344,24 @@ impl Cluster {
     }
 
     /// Refuses a request that needs a member which does not answer or cannot lead.
-    fn check(&self, request: Request, code: &str) -> Result<(), Problem> {
+    fn check(&self, request: ControlRequest, code: &str) -> Result<(), Problem> {
         objection(request, || self.status().ok()).map_or(Ok(()), |why| Err(refused(code, &why)))
     }
 
-    fn status(&self) -> Result<Status, Problem> {
-        let status = self.replicator()?.status();
-        status.ok_or_else(|| refused("refused", "the node is stopping, or does not keep up"))
+    pub(super) fn status(&self) -> Result<Replication, Problem> {
+        let silent = || refused("refused", "the node is stopping, or does not keep up");
+        let status = self.replicator()?.status().ok_or_else(silent)?;
+        let cluster = self.examiner.start.settings.cluster.as_ref().map(|it| it.name.clone());
+        Ok(Replication { cluster, ..status })
     }
 
-    fn ask(&self, request: Request) -> Result<Answer, Problem> {
-        match self.replicator()?.answer(request) {
-            Answer::Refused(why) => Err(refused("refused", &why)),
-            answer => Ok(answer),
-        }
+    fn ask(&self, request: ControlRequest) -> Result<Option<NodeId>, Problem> {
+        self.replicator()?.submit(request).map_err(|why| refused("refused", &why))
     }
 
     fn replicator(&self) -> Result<&ReplicatorHandle, Problem> {
         let single = || Problem::conflict("single_node", "This node has no [cluster] section.");
         self.replicator.as_deref().ok_or_else(single)
-    }
-}
-
-/// Formats a problem as a control socket refusal. Older builds of `gavel` examine this text.
-pub(super) fn socket_text(problem: Problem) -> String {
-    let why = problem.detail.strip_circumfix("Refused: ", '.');
-    match why {
-        _ if problem.code == "not_primary" => {
-            refusal_messages::not_leader(problem.leader.map(NodeId))
-        }
-        Some(why) => why.into(),
-        None => problem.detail,
     }
 }
 
@@ -392,30 +380,34 @@ fn dry(expected: Applied, refusal: Option<RuleRefusal>) -> Begun {
 
 /// Refuses unless this node leads. A leader that does not serve clients yet is accepted, because it
 /// may be waiting for this very change.
-fn require_leader(status: &Status) -> Result<(), Problem> {
+fn require_leader(status: &Replication) -> Result<(), Problem> {
     if status.role == "leader" { Ok(()) } else { Err(not_primary(status.node, status.leader)) }
 }
 
-fn addition(join: &Join) -> Result<membership_requests::Change, Problem> {
-    let parse = |text: &str| {
-        text.parse().map_err(|why| Problem::invalid(format!("{text:?} is not HOST:PORT: {why}.")))
-    };
-    let role = match (join.learner, join.witness) {
-        (false, false) => Role::Voter,
-        (true, false) => Role::Learner,
-        (false, true) => Role::Witness,
-        (true, true) => {
-            return Err(Problem::invalid("A node is a learner or a witness, not both."));
+/// What the new acknowledgement rule can lose; `None` unless it is weaker than the old one.
+fn new_risk(old_rule: &str, now: &Replication) -> Option<String> {
+    let old = old_rule.parse().ok()?;
+    let new: CopyRule = now.ack.parse().ok()?;
+    let Replication { voters, local_records_max, local_ms_max, .. } = *now;
+    // A lone voter waits for its disk under every rule.
+    if voters < 2 || !new.is_weaker_than(old, voters) {
+        return None;
+    }
+    let majority = voters / 2 + 1;
+    let bounds = format!("at most the newest {local_records_max}, and those of {local_ms_max} ms");
+    Some(match now.promise.as_str() {
+        "local" => {
+            format!("If another node takes over, acknowledged orders may be lost: {bounds}.")
         }
-    };
-    let address = parse(&join.address)?;
-    let orders = parse(&join.orders)?;
-    Ok(membership_requests::Change::Add {
-        node: join.node,
-        address,
-        orders,
-        role,
-        replaces: join.replaces,
+        "memory" => format!(
+            "If {majority} of {voters} nodes fail at the same time, as in a power cut, \
+             acknowledged orders may be lost without a trace: {bounds}."
+        ),
+        "held" => format!("Orders are lost if {majority} of {voters} nodes fail at the same time."),
+        _ => format!(
+            "Orders are lost if the disks of {} of {voters} nodes are lost.",
+            new.durable.among(voters)
+        ),
     })
 }
 
@@ -452,7 +444,7 @@ fn check_lag(node: u8, lag_seconds: f64, lag_ms_max: u32) -> Result<(), Problem>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::control::TRY_AGAIN;
+    use crate::cluster::refusal_messages::TRY_AGAIN;
     use gavel_replication::MemberRefusal;
 
     #[test]
@@ -467,7 +459,7 @@ mod tests {
         };
         let peers = vec![peer(2, 10, 3.0), peer(3, 20, 1.0)];
         let view = Replication { peers, ..Replication::default() };
-        let choose = |to, lag_ms_max| successor(&view, to, lag_ms_max).map_err(socket_text);
+        let choose = |to, lag_ms_max| successor(&view, to, lag_ms_max).map_err(|it| it.detail);
         assert_eq!(choose(None, 1_000), Ok(3));
         assert!(choose(None, 999).unwrap_err().contains("Node 3 is 1.0 s behind"));
         assert!(choose(Some(2), 1_000).unwrap_err().contains("Node 2 is 3.0 s behind"));
@@ -476,6 +468,6 @@ mod tests {
     #[test]
     fn a_temporary_refusal_keeps_the_ending_on_which_gavel_retries() {
         let busy = refused("refused", &refusal_messages::members(MemberRefusal::Busy));
-        assert!(socket_text(busy).ends_with(TRY_AGAIN));
+        assert!(busy.detail.trim_end_matches('.').ends_with(TRY_AGAIN));
     }
 }

@@ -7,14 +7,14 @@ use crate::observe::table_rows::Selection;
 use crate::observe::{host_metrics, reload_result};
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use gavel_admin::access_control::Access;
-use gavel_admin::{Caller, Node, Progress, Tables};
+use gavel_admin::{Caller, MatchingNode, Node, Progress, Tables};
 use gavel_api::client::OLDER_HISTORY;
 use gavel_api::model::{
     BalancePage, BalancePageQuery, Calendars, Firms, Keys, VenueAudit, VenueFile,
 };
 use gavel_api::model::{
-    Book, Change, ConfigCheck, Configuration, Consistency, Order, Sessions, SnapshotFile, Status,
-    SymbolSettings, Venue,
+    Book, Change, ConfigCheck, Configuration, Consistency, Order, Replication, Sessions,
+    SnapshotFile, Status, SymbolSettings, Venue,
 };
 use gavel_api::model::{Export, ExportPage, Exposure, ListQuery, Market, TradeQuery};
 use gavel_api::model::{
@@ -43,65 +43,7 @@ impl Service {
     }
 }
 
-impl Node for Service {
-    fn access(&self) -> Arc<Access> {
-        Arc::clone(&self.examiner.loaded().access)
-    }
-
-    fn local_user(&self, accepted: BorrowedFd<'_>) -> Option<u32> {
-        lock(&self.socket_owners).caller_of(accepted)
-    }
-
-    fn report_denial(&self, what: &str) {
-        event!(AdminDenied, "{what}");
-    }
-
-    fn status(&self) -> Status {
-        self.reference_handle.refresh_tables();
-        let mut status = self.examine();
-        self.describe_host(&mut status.host);
-        status
-    }
-
-    fn health(&self) -> Status {
-        self.examine()
-    }
-
-    fn is_rehearsal(&self) -> bool {
-        self.is_rehearsal
-    }
-
-    fn history_proof(&self) -> Option<String> {
-        let replicator =
-            self.reference_handle.replicator.as_ref().filter(|_| !self.is_rehearsal)?;
-        let generation = replicator.history.replacing_generation()?;
-        self.reference_handle.has_been_in_use().then_some(peers()?.prove_history(generation))
-    }
-
-    fn take_history_proof(&self, proof: &str) {
-        if let Some(replicator) = &self.reference_handle.replicator
-            && let Some(generation) = peers().and_then(|it| it.proven_history(proof))
-        {
-            replicator.history.note_proven(generation);
-            gavel_io::thread_wakeup::ring();
-        }
-    }
-
-    fn term_since(&self, seen: u64) -> Result<Option<u64>, Problem> {
-        let is_older = |own: u64| own < seen && Term(own).is_of_other_history(Term(seen));
-        let mut own = self.examiner.monitor().replication(&self.start).term;
-        if is_older(own) {
-            // The last sample may be from before this node joined or began its history.
-            own = self.examiner.replication().term;
-        }
-        if is_older(own) {
-            let detail = "This node does not hold the newest history that its caller has seen. \
-                          If the venue was set up anew, restart the caller.";
-            return Err(Problem::new(503, OLDER_HISTORY, detail));
-        }
-        Ok(Some(own))
-    }
-
+impl MatchingNode for Service {
     fn catch_up(&self) -> Result<(), Problem> {
         self.reference_handle.catch_up(Consistency::Linearizable)
     }
@@ -218,6 +160,74 @@ impl Node for Service {
 
     fn check_configuration(&self, text: Option<&str>) -> ConfigCheck {
         self.validate(text)
+    }
+}
+
+impl Node for Service {
+    fn access(&self) -> Arc<Access> {
+        Arc::clone(&self.examiner.loaded().access)
+    }
+
+    fn local_user(&self, accepted: BorrowedFd<'_>) -> Option<u32> {
+        lock(&self.socket_owners).caller_of(accepted)
+    }
+
+    fn report_denial(&self, what: &str) {
+        event!(AdminDenied, "{what}");
+    }
+
+    fn status(&self) -> Status {
+        self.reference_handle.refresh_tables();
+        let mut status = self.examine();
+        self.describe_host(&mut status.host);
+        status
+    }
+
+    fn health(&self) -> Status {
+        self.examine()
+    }
+
+    fn replication(&self) -> Result<Replication, Problem> {
+        self.cluster.status()
+    }
+
+    fn is_rehearsal(&self) -> bool {
+        self.is_rehearsal
+    }
+
+    fn history_proof(&self) -> Option<String> {
+        let replicator =
+            self.reference_handle.replicator.as_ref().filter(|_| !self.is_rehearsal)?;
+        let generation = replicator.history.replacing_generation()?;
+        self.reference_handle.has_been_in_use().then_some(peers()?.prove_history(generation))
+    }
+
+    fn take_history_proof(&self, proof: &str) {
+        if let Some(replicator) = &self.reference_handle.replicator
+            && let Some(generation) = peers().and_then(|it| it.proven_history(proof))
+        {
+            replicator.history.note_proven(generation);
+            gavel_io::thread_wakeup::ring();
+        }
+    }
+
+    fn term_since(&self, seen: u64) -> Result<Option<u64>, Problem> {
+        let is_older = |own: u64| own < seen && Term(own).is_of_other_history(Term(seen));
+        let mut own = self.examiner.monitor().replication(&self.start).term;
+        if is_older(own) {
+            // The last sample may be from before this node joined or began its history.
+            own = self.examiner.replication().term;
+        }
+        if is_older(own) {
+            let detail = "This node does not hold the newest history that its caller has seen. \
+                          If the venue was set up anew, restart the caller.";
+            return Err(Problem::new(503, OLDER_HISTORY, detail));
+        }
+        Ok(Some(own))
+    }
+
+    fn matching(&self) -> Option<&dyn MatchingNode> {
+        Some(self)
     }
 
     fn begin(&self, change: &Change, caller: &Caller, dry_run: bool) -> Result<Progress, Problem> {

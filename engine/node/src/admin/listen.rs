@@ -21,7 +21,7 @@ pub(crate) struct Listener {
     url: String,
 }
 
-/// Opens the port. `None` if the API is off, or no port was configured and none can be had.
+/// Opens the port. `None` if it is off, or no port was configured and none can be had.
 pub(crate) fn listen(start: &Start) -> Result<Option<Listener>, Failure> {
     let admin = &start.settings.admin;
     let file = start.settings.data_dir.join(URL_FILE);
@@ -44,7 +44,7 @@ pub(crate) fn listen(start: &Start) -> Result<Option<Listener>, Failure> {
             listener.publish(&file);
             return Ok(Some(listener));
         }
-        Some(Err(error)) => event!(HostLimit, "the node runs without an admin API: {error}"),
+        Some(Err(error)) => event!(HostLimit, "the node runs without an admin port: {error}"),
         None => {}
     }
     // A stale URL could lead tools to another node. Usually there is no file.
@@ -52,7 +52,7 @@ pub(crate) fn listen(start: &Start) -> Result<Option<Listener>, Failure> {
     Ok(None)
 }
 
-/// Opens the Unix socket. Without it, tools use the port.
+/// Opens the Unix socket. Without it, tools can use only the port.
 pub(super) fn open_socket(data_dir: &Path) -> Option<UnixListener> {
     let warn = |error: &_| event!(HostLimit, "no {SOCKET_FILE} in {}: {error}", data_dir.display());
     unix_socket::bind(data_dir, SOCKET_FILE).inspect_err(warn).ok()

@@ -4,13 +4,13 @@
 //! Limits: the status is polled, so a leader that comes and goes between two polls gets no event.
 
 use super::replicator_handle::ReplicatorHandle;
-use crate::control::Status;
 use crate::events::event;
+use gavel_api::model::Replication;
 use gavel_types::Term;
 
 /// The member's status at the last poll.
 #[derive(Default)]
-pub(crate) struct Transitions(Option<Status>);
+pub(crate) struct Transitions(Option<Replication>);
 
 impl Transitions {
     /// Logs what has changed since the last call.

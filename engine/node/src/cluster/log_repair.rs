@@ -69,7 +69,7 @@ fn prepare(settings: &Settings, replicator: &ReplicatorHandle) -> bool {
     loop {
         thread::park_timeout(LEADERLESS);
         let Some(status) = replicator.status() else { continue };
-        if !status.unsure {
+        if !status.repairing {
             return false;
         }
         if status.leader.is_some() {

@@ -2,16 +2,18 @@
 //!
 //! Limits: one request at a time, for [`TIMEOUT`] at most.
 
-use crate::control::socket::TIMEOUT;
-use crate::control::{Answer, Request, Status, refusal_messages};
+use super::{refusal_messages, status_document};
+use gavel_api::model::Replication;
 use gavel_replication::{
     ControlAnswer, ControlEnds, ControlRequest, HistoryHandle, ProbeResults, ReadIndex,
 };
-use gavel_types::{Index, NodeId, SetAck};
+use gavel_types::{Index, NodeId};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+/// Longest wait for the replicator's answer.
+const TIMEOUT: Duration = Duration::from_secs(2);
 /// The interval at which the replicator's answer ring is polled.
 const POLL: Duration = Duration::from_micros(50);
 
@@ -48,41 +50,25 @@ impl ReplicatorHandle {
         None
     }
 
-    pub(crate) fn status(&self) -> Option<Status> {
+    /// The member's status at this moment, without the figures that come from samples.
+    pub(crate) fn status(&self) -> Option<Replication> {
         match self.ask(ControlRequest::Status)? {
-            ControlAnswer::Status(status) => Some(Status::new(&status)),
+            ControlAnswer::Status(status) => Some(status_document::replication(&status)),
             _ => None,
         }
     }
 
-    /// Has the replicator answer a request. The caller is responsible for checks and audit.
-    pub(crate) fn answer(&self, request: Request) -> Answer {
-        let asked = match request {
-            Request::Status => ControlRequest::Status,
-            // The control socket answers this request without the replicator.
-            Request::HealthIssues => return Answer::Refused("ask the control socket".into()),
-            Request::Transfer(to) => ControlRequest::Transfer(to.map(NodeId)),
-            Request::CheckMembers(change) => ControlRequest::CheckMembers(change.into()),
-            Request::Members(change) => ControlRequest::Members(change.into()),
-            Request::Verify => ControlRequest::Verify,
-            Request::UpgradeRules => ControlRequest::UpgradeRules,
-            Request::Promote => ControlRequest::Promote,
-            Request::Maintenance(is_on) => ControlRequest::Maintenance(is_on),
-            Request::Rule { durable, held } => {
-                ControlRequest::Rule(SetAck { durable, held, reserved: [0; 6] }.into())
-            }
-        };
-        match self.ask(asked) {
-            Some(ControlAnswer::Status(status)) => Answer::Status(Status::new(&status)),
-            Some(ControlAnswer::Transferring(to)) => Answer::Transferring(to.0),
-            Some(ControlAnswer::Refused(why)) => Answer::Refused(refusal_messages::transfer(why)),
-            Some(ControlAnswer::Proposed) => Answer::Proposed,
-            Some(ControlAnswer::RuleRefused(why)) => Answer::Refused(refusal_messages::rule(why)),
-            Some(ControlAnswer::MembersRefused(why)) => {
-                Answer::Refused(refusal_messages::members(why))
-            }
+    /// Passes on an operator's request. Returns the successor if a handover has begun, or the
+    /// reason for a refusal. The caller is responsible for checks and audit.
+    pub(crate) fn submit(&self, request: ControlRequest) -> Result<Option<NodeId>, String> {
+        match self.ask(request) {
+            Some(ControlAnswer::Transferring(to)) => Ok(Some(to)),
+            Some(ControlAnswer::Proposed | ControlAnswer::Status(_)) => Ok(None),
+            Some(ControlAnswer::Refused(why)) => Err(refusal_messages::transfer(why)),
+            Some(ControlAnswer::RuleRefused(why)) => Err(refusal_messages::rule(why)),
+            Some(ControlAnswer::MembersRefused(why)) => Err(refusal_messages::members(why)),
             Some(ControlAnswer::Resigned | ControlAnswer::Halted(_)) | None => {
-                Answer::Refused("the node is stopping, or does not keep up".into())
+                Err("the node is stopping, or does not keep up".into())
             }
         }
     }

@@ -4,7 +4,7 @@
 //! Limits: [`POLL`], [`RETRY`].
 
 use super::peer_network_maintenance::OrderAddresses;
-use crate::control::membership_requests::Member;
+use super::status_document;
 use crate::events::event;
 use gavel_history::data_directory::members_file::{NAME, write};
 use gavel_io::peers::{AddressBook, PeerNet};
@@ -66,7 +66,7 @@ fn apply(data: &Path, old: &Roster, update: &RosterUpdate, book: &AddressBook) -
         write(data, roster)?;
     }
     for entry in roster.entries().filter(|entry| old.entry(entry.node) != Some(entry)) {
-        event!(MembersChanged, "members changed: {}", Member::from(entry));
+        event!(MembersChanged, "members changed: {}", status_document::member(entry));
     }
     Ok(())
 }

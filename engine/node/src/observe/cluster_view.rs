@@ -3,15 +3,11 @@
 //! Limits: lag in seconds has the resolution of the samples, 20 ms.
 
 use super::hot_thread_counters::ReplicatorSample;
-use super::member_storage_status::{directories, ids, pending_limits, transfer};
-use crate::control::digest_comparison::{self, Verification};
-use crate::control::health_fault_messages::failed_duties;
-use gavel_api::model::{ClusterMember, Link, Peer, Replication, StateHash};
+use crate::cluster::status_document;
+use gavel_api::model::{Peer, Replication};
 use gavel_config::ClusterSettings;
-use gavel_contract::{Copies, MemberRole};
 use gavel_raft::Role;
 use gavel_types::{Index, Nanos, NodeId, Term};
-use gavel_venue::snake_case;
 use std::collections::VecDeque;
 
 /// Most samples of the log's growth that are kept; beyond this the older half is thinned.
@@ -68,37 +64,18 @@ impl ClusterView {
             let answers = is_recent || peer.unanswered <= gavel_replication::ROUNDS_OWED_MAX;
             let reached = if status.is_witness(peer.node) { status.last } else { peer.durable };
             Peer {
-                node: peer.node.0,
-                voter: peer.is_voter,
                 reachable: counts.heard_at.0 > 0 && answers,
-                failed_duties: failed_duties(peer.faults),
-                declines_lead: !peer.accepts_lead,
-                received_index: peer.received.0,
-                match_index: peer.durable.0,
                 lag_entries: status.last.0.saturating_sub(reached.0),
                 lag_seconds: self.history.lag_seconds(reached, at),
                 last_heartbeat_time: heard(counts.heard_at),
                 appends_ok: counts.appends_ok,
                 appends_failed: counts.appends_failed,
+                ..status_document::peer(peer)
             }
         });
         let slowest = slowest(sample);
-        let pending = pending_limits(&status.limits);
-        let count = |copies| if let Copies::Of(count) = copies { usize::from(count) } else { 0 };
         Replication {
-            node: status.node.0,
             cluster: Some(cluster.name.clone()),
-            role: snake_case(&status.role).replace('_', "-"),
-            term: status.term.0,
-            term_text: status.term.to_string(),
-            leader: status.leader.map(|leader| leader.0),
-            primary: status.is_open,
-            ack: status.rule.rule.to_string(),
-            ack_copies: count(status.rule.rule.durable).max(count(status.rule.rule.held)),
-            voters: status.voters,
-            last_index: status.last.0,
-            durable_index: status.durable.0,
-            commit_index: status.commit.0,
             queue_entries: head(sample).0.saturating_sub(slowest.0),
             queue_capacity: cluster.plan.window_records as u64,
             lag_seconds: self.history.lag_seconds(slowest, at),
@@ -108,44 +85,12 @@ impl ClusterView {
                 .map(|peer| peer.heard_at)
                 .max()
                 .and_then(heard),
-            impaired: status.impairment.map(crate::control::describe_impairment),
-            failed_duties: failed_duties(status.faults),
-            indispensable: !status.can_be_spared,
-            other_clocks: ids(status.other_clocks),
             catching_up: (!self.has_caught_up || status.fetching.is_some())
                 && status.role != Role::Leader,
-            fetching: status.fetching.map(transfer),
-            directories: directories(&status.directories),
-            lacking_limits: ids(status.limits.lacking)
-                .into_iter()
-                .filter(|_| !pending.is_empty())
-                .collect(),
-            pending_limits: pending,
-            repairing: status.is_unsure,
-            state_hash: state_hash(&status.verification),
             peers: peers.collect(),
-            members: status.roster.entries().map(member).collect(),
-            ..Replication::default()
+            ..status_document::replication(status)
         }
     }
-}
-
-/// A member, without what only the peer network knows of it.
-fn member(entry: &gavel_replication::RosterEntry) -> ClusterMember {
-    ClusterMember {
-        node: entry.node.0,
-        state: crate::control::membership_requests::Member::from(entry).state,
-        link: Link::Unknown,
-        orders: (entry.role != MemberRole::Witness).then(|| entry.orders.to_string()),
-        admin_url: None,
-        unencrypted: false,
-    }
-}
-
-fn state_hash(status: &gavel_replication::VerifyStatus) -> Option<StateHash> {
-    let Verification { index, digests, differing, .. } = digest_comparison::of(status);
-    let digests = digests.into_iter().map(|each| (each.node.to_string(), each.digest)).collect();
-    (index > 0).then_some(StateHash { index, digests, differing })
 }
 
 /// The end of the cluster's log, as far as this node knows.

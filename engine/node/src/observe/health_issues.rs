@@ -1,4 +1,4 @@
-//! A node's list of health issues, for every reader: admin API, control socket and event log.
+//! A node's list of health issues, for every reader: the admin API and the event log.
 //!
 //! ```text
 //! main thread (watch.rs) --Facts--+
@@ -26,9 +26,6 @@ use std::time::{Duration, Instant};
 
 /// The interval at which health issues are checked for the event log.
 const EVERY: Duration = Duration::from_millis(500);
-
-/// Returns the node's status with its health issues. It blocks for a few milliseconds.
-type Examine = Box<dyn Fn() -> Status + Send + Sync>;
 
 /// Facts about the node that do not come from the samples of its hot agents.
 #[derive(Clone, Default)]
@@ -69,7 +66,6 @@ pub(crate) struct Facts {
 #[derive(Default)]
 pub struct Diagnosis {
     facts: Mutex<Facts>,
-    examine: OnceLock<Examine>,
     latest: Mutex<Option<Arc<Status>>>,
     thread: OnceLock<Thread>,
     pub(super) shadow_thread: OnceLock<gavel_io::thread_progress::ThreadProgress>,
@@ -85,11 +81,6 @@ impl Diagnosis {
     /// Replaces the health issues that a hosted service contributes to the node's list.
     pub fn report(&self, issues: Vec<HealthIssue>) {
         lock(&self.facts).of_service = issues;
-    }
-
-    /// Examines the node and returns its current health issues.
-    pub(crate) fn issues(&self) -> Vec<HealthIssue> {
-        self.examine.get().map(|examine| examine().issues).unwrap_or_default()
     }
 
     pub(crate) fn facts(&self) -> Facts {
@@ -111,20 +102,18 @@ impl Diagnosis {
     /// Examines the node and logs what changes, until the process ends.
     pub(crate) fn start(
         self: &Arc<Self>,
-        examine: impl Fn() -> Status + Send + Sync + 'static,
+        examine: impl Fn() -> Status + Send + 'static,
         replicator: Option<Arc<ReplicatorHandle>>,
     ) {
-        self.examine.get_or_init(|| Box::new(examine));
         let own = Arc::clone(self);
         let builder = std::thread::Builder::new().name("gavel-findings".into());
-        match builder.spawn(move || own.log_changes(replicator.as_deref())) {
+        match builder.spawn(move || own.log_changes(&examine, replicator.as_deref())) {
             Ok(spawned) => _ = self.thread.get_or_init(|| spawned.thread().clone()),
             Err(error) => event!(HostLimit, "no thread to log health issues: {error}"),
         }
     }
 
-    fn log_changes(&self, replicator: Option<&ReplicatorHandle>) {
-        let examine = self.examine.get().expect("it is set before the thread starts");
+    fn log_changes(&self, examine: &dyn Fn() -> Status, replicator: Option<&ReplicatorHandle>) {
         let mut episodes = Episodes::default();
         let mut changes = Transitions::default();
         loop {

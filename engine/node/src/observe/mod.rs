@@ -20,7 +20,6 @@ pub mod health_issues;
 pub(crate) mod host_metrics;
 pub(crate) mod hot_thread_counters;
 mod latency;
-mod member_storage_status;
 pub(crate) mod metrics_collector;
 mod order_port_status;
 pub(crate) mod reload_result;

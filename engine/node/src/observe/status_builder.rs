@@ -7,14 +7,13 @@
 use super::api_conversions::old_rules;
 use super::health_issues::Diagnosis;
 use super::hot_thread_counters::{PageReaders, Readers};
-use super::member_storage_status::ids;
 use super::metrics_collector::{Agents, Monitor, STALL};
 use super::table_rows::{Row, Selection};
 use super::{host_metrics, order_port_status, reload_result, table_documents, xdp_status};
 use crate::accepted_client_keys::Admitted;
 use crate::cluster::peer_network_maintenance;
 use crate::cluster::start_member::Member;
-use crate::control::health_fault_messages::failed_duties;
+use crate::cluster::status_document::{failed_duties, ids};
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use crate::start::Start;
 use crate::start::admin_credentials::AdminFiles;

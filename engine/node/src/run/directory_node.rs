@@ -3,13 +3,16 @@
 //! Inputs -> outputs: a [`Start`] and a service -> a node that serves until stopped.
 //! Invariants: sequencer, journal and replicator have a tile of their own, so a slow request
 //! delays no heartbeat.
-//! Not here: the service's protocol; the admin API, which such a node does not have.
+//! Not here: the service's protocol; the admin API (admin/directory_member.rs).
+
+pub use crate::admin::DirectoryMember;
 
 use super::agent_schedule::AnySchedule;
 use super::idle_strategy::Idler;
 use super::main_loop::{Life, Serving};
 use super::recover::{Recovered, Storage};
 use super::{agent_thread, lifecycle_messages};
+use crate::admin;
 use crate::cluster::peer_network_maintenance;
 use crate::disk::fail_stop::FailStop;
 use crate::disk::lock_data_directory;
@@ -18,7 +21,6 @@ use crate::exit::{Failure, no_thread};
 use crate::observe::health_issues::Diagnosis;
 use crate::observe::{Agents, Examiner};
 use crate::start::Start;
-use crate::{admin, control};
 use gavel_contract::{AT_ONCE, Agent, CopyRule, Now};
 use gavel_directory::Directory;
 use gavel_history::data_directory::node_kind;
@@ -35,8 +37,7 @@ use std::task::Waker;
 pub struct Hosted {
     pub replica: Replica<Directory>,
     pub clock: SystemClock,
-    /// Answers a request as the control socket does, with its checks and its audit. It blocks.
-    pub control: Arc<dyn Fn(control::Request) -> control::Answer + Send + Sync>,
+    pub node: Arc<DirectoryMember>,
     /// The node's health issues, to which the service may add its own.
     pub diagnosis: Arc<Diagnosis>,
 }
@@ -101,11 +102,9 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     let probed = (readers, Agents::Hosted);
     let diagnosis = Arc::clone(&watch.diagnosis);
     let examiner = Examiner::new(start, probed, &handles, Some(&member), &diagnosis);
-    let operators = admin::control(examiner, Some(&member));
-    let shared = operators.clone();
-    let control =
-        Arc::new(move |request: control::Request| shared.answer("etcd API", &request.into()));
-    let service = service(Hosted { replica, clock: clock.clone(), control, diagnosis })?;
+    let node = DirectoryMember::new(examiner, &member);
+    let service =
+        service(Hosted { replica, clock: clock.clone(), node: Arc::clone(&node), diagnosis })?;
     let address = service.address();
     let waker = service.waker();
     let agents = Box::new(AnySchedule {
@@ -123,7 +122,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     if !life.signals.begin_serving() {
         return Ok(());
     }
-    admin::start_hosted(&operators);
+    node.start().map_err(no_thread)?;
     if start.settings.cluster.as_ref().is_some_and(|it| it.plan.ack != CopyRule::QUORUM) {
         event!(
             ConfigSuspect,
@@ -146,6 +145,7 @@ pub fn serve(start: &Start, service: StartService<'_>) -> Result<(), Failure> {
     service.drain();
     member.control.step_down();
     life.end(tiles);
+    admin::remove_socket(&start.settings.data_dir);
     event!(Stopped, "stopped; durable up to record {}", handles.durable.read().index);
     Ok(())
 }

@@ -183,9 +183,9 @@ fn run(
     examiner.feed = servers.as_ref().map(|it| Arc::clone(&it.figures));
     let (shadow, asker) =
         crate::venue::shadow_query_server::answering(shadow.paced(), Arc::clone(&life.shadow));
-    let control = admin::control(examiner, member.as_ref());
+    let node = (examiner, member.as_ref());
     let service =
-        admin::start(&control, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
+        admin::start(node, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
     servers.map_or(Ok(()), |servers| serve_feed(servers, &service))?;
     archive.iter_mut().try_for_each(|archive| archive.watch(&service.reference_handle))?;
     let handles = &mut handles;

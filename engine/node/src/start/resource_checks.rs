@@ -27,10 +27,9 @@ const NODE_THREADS: u64 = 7;
 /// The admin API's threads for connections and for handlers.
 const ADMIN_THREADS: u64 = 2;
 /// A member's further threads and processes: the writers of the vote file, of archives of truncated
-/// records and of the member list; the disk reader for lagging peers; the control socket; two for
-/// the peer network; and the process that holds its memory at exit. One more thread dials each
-/// peer.
-const MEMBER_THREADS: u64 = 8;
+/// records and of the member list; the disk reader for lagging peers; two for the peer network; and
+/// the process that holds its memory at exit. One more thread dials each peer.
+const MEMBER_THREADS: u64 = 7;
 /// The archiver, and the watchers of its disk and of the log that waits for it.
 const ARCHIVE_THREADS: u64 = 3;
 /// For each channel of a feed: its two servers, and the maker of its snapshots.
@@ -79,8 +78,9 @@ pub(crate) fn check(start: &Start) -> Verdict {
 
 /// The number of threads that the node starts beside its tiles.
 fn other_threads(settings: &Settings) -> u64 {
-    let admin = if settings.admin.listen == AdminListen::Off { 0 } else { ADMIN_THREADS };
     let cluster = settings.cluster.as_ref();
+    let has_admin = settings.admin.listen != AdminListen::Off || cluster.is_some();
+    let admin = if has_admin { ADMIN_THREADS } else { 0 };
     let member = cluster.map_or(0, |cluster| MEMBER_THREADS + cluster.peers.len() as u64 - 1);
     let authenticator = settings.keys.is_some();
     let registration = settings.directory.is_some();
@@ -308,7 +308,7 @@ mod tests {
         let peers = [1, 2, 3].map(peer).join(", ");
         let member = format!("[cluster]\nname = 'venue'\nnode = 1\npeers = [{peers}]\n");
         let threads = |text| other_threads(&Settings::parse("a.toml", text).unwrap());
-        assert_eq!(["[admin]\nlisten = 'off'", "", &member].map(threads), [7, 9, 19]);
+        assert_eq!(["[admin]\nlisten = 'off'", "", &member].map(threads), [7, 9, 18]);
     }
 
     #[test]

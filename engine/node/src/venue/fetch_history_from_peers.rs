@@ -9,8 +9,8 @@ use super::history_from_archive::ArchivedHistory;
 use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_query_server::Committed;
 use crate::cluster::{peer_network_maintenance, peer_rpc};
-use crate::control::membership_requests::Role;
 use gavel_api::lock;
+use gavel_api::model::ClusterRole;
 use gavel_api::model::{HealthIssue, Severity};
 use gavel_io::cpu;
 use gavel_io::file_store::DataFiles;
@@ -120,7 +120,7 @@ impl Fetcher {
         let status = self.reference_handle.replicator.as_ref()?.status()?;
         let mut peers = NodeSet::EMPTY;
         for member in status.members.iter().filter(|it| it.node != status.node) {
-            if member.role != Role::Witness && member.state != "removed" {
+            if !member.is(ClusterRole::Witness) && member.state != "removed" {
                 peers.insert(NodeId(member.node));
             }
         }

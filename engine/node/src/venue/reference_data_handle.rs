@@ -137,7 +137,7 @@ impl ReferenceDataHandle {
     fn is_still_primary(&self) -> bool {
         let view = self.monitor().replication(&self.start);
         let serves = |replicator: &Arc<ReplicatorHandle>| {
-            replicator.status().is_some_and(|now| now.serves && now.term == view.term)
+            replicator.status().is_some_and(|now| now.primary && now.term == view.term)
         };
         view.primary
             && self.rules() == RulesVersion::CURRENT

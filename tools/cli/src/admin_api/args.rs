@@ -4,7 +4,7 @@ use gavel_api::model::{Scope, Target};
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 #[command(next_help_heading = "Connection and output")]
 pub(crate) struct Connection {
     /// The node's admin URL or data directory; of several, with commas, the primary is asked.

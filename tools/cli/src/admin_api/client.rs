@@ -49,6 +49,12 @@ impl Node {
         Self::among(Self::places(args.admin.clone()), &args.user, timeout)
     }
 
+    /// The node that listens on the socket in this data directory.
+    pub(crate) fn on_socket(data_dir: &Path, timeout: Duration) -> Result<Self> {
+        let client = Client::on_socket(data_dir, timeout).map_err(|why| anyhow!(why))?;
+        Ok(Self { client: client.into(), all: None })
+    }
+
     /// The URLs or data directories in `--admin` or `$GAVEL_ADMIN`. `None` means the default node.
     pub(crate) fn places(admin: Option<String>) -> Vec<Option<String>> {
         match admin.or_else(|| std::env::var("GAVEL_ADMIN").ok()) {
@@ -152,10 +158,21 @@ impl Node {
         args: &ChangeArgs,
         version: Option<&str>,
     ) -> Result<Value> {
+        self.change_with(request, body, args, version.map(|tag| ("if-match", tag)).as_slice())
+    }
+
+    /// As [`Self::change`], with these headers.
+    pub(crate) fn change_with(
+        &self,
+        request: &str,
+        body: &Value,
+        args: &ChangeArgs,
+        headers: &[(&str, &str)],
+    ) -> Result<Value> {
         let mut request = format!("{request}?dry_run={}", args.dry_run);
         request.extend(args.reason.as_ref().map(|reason| format!("&reason={}", encode(reason))));
         let key = args.idempotency_key.as_deref().map(|key| ("idempotency-key", key));
-        let headers: Vec<_> = key.into_iter().chain(version.map(|tag| ("if-match", tag))).collect();
+        let headers: Vec<_> = key.into_iter().chain(headers.iter().copied()).collect();
         let send = |node: &Self| node.call(&request, &headers, &body.to_string());
         let mut answer = send(self);
         let mut node = self.clone();
@@ -248,6 +265,11 @@ fn refuse_poisoned(data: &Path) -> Result<()> {
 /// Fails for the data directory of a stopped node, whose port may belong to another node by now.
 fn in_use(data_dir: &str) -> Result<String> {
     let path = Path::new(data_dir);
+    let place = format!("{}/", data_dir.trim_end_matches('/'));
+    // A member may have the socket and no port.
+    if unix_socket::connect(path, SOCKET_FILE).is_ok() {
+        return Ok(place);
+    }
     refuse_poisoned(path)?;
     let url = gavel_text::read(&path.join(URL_FILE))
         .context("no node with an admin API was found there")?;
@@ -256,5 +278,5 @@ fn in_use(data_dir: &str) -> Result<String> {
     let process: Option<u32> = lock.trim().parse().ok();
     let runs = process.is_some_and(|id| Path::new(&format!("/proc/{id}")).exists());
     ensure!(runs, "no node runs on {data_dir}");
-    Ok(format!("{}/", data_dir.trim_end_matches('/')))
+    Ok(place)
 }

@@ -55,10 +55,14 @@ pub(crate) fn call(
     ask: impl FnOnce(&Node) -> Result<Answer>,
 ) -> Result<Outcome> {
     let is_json = connection.json;
-    let (answer, lines) = match ask(&Node::find(connection, TIMEOUT)?) {
-        Ok(answer) => answer,
-        Err(error) => return Ok(refused(&error.downcast()?, is_json)),
-    };
+    match ask(&Node::find(connection, TIMEOUT)?) {
+        Ok(answer) => show(answer, is_json),
+        Err(error) => Ok(refused(&error.downcast()?, is_json)),
+    }
+}
+
+/// Prints an answer. The outcome is a failure if the answer says that something is wrong.
+pub(crate) fn show((answer, lines): Answer, is_json: bool) -> Result<Outcome> {
     if is_json {
         println!("{answer}");
     } else {

@@ -1,194 +1,111 @@
-//! Changes of a cluster through a member's control socket: transfer, rule, verify and upgrade.
+//! The changes of a cluster other than those of its members: transfer, rule, verify, upgrade,
+//! takeover and drain.
 //!
-//! Inputs -> outputs: a data directory and a request -> its effect, as text or JSON.
-//! Invariants: the node checks the change and adds it to its audit trail, unless its build is old.
-//! Limits: [`BUSY_MAX`].
-//! Not here: when a change counts as in force (gavel-node, `control::await_effect`).
+//! Invariants: a refusal has exit status 2 if an argument names the nodes, and 1 with `--admin`.
 
-use super::control::{leader_of, members, status_of};
+use super::target::{Target, Until};
+use crate::admin_api::client::Node;
+use crate::admin_api::{ChangeArgs, post, print, show};
 use crate::outcome::Outcome;
-use crate::pause::pause;
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, anyhow, bail};
 use gavel_contract::CopyRule;
-use gavel_node::control::{
-    Answer, Effect, Envelope, Request, Status, TRY_AGAIN, await_effect, send, usual_timeout,
-};
-use gavel_text::printable;
-use gavel_types::SetAck;
 use serde_json::{Value, json};
-use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-/// How long a request is retried while the primary is newly elected or busy.
-const BUSY_MAX: Duration = Duration::from_secs(5);
-const BUSY_PAUSE: Duration = Duration::from_millis(100);
-
-/// Where a change is sent, and the operator's options for it.
-pub(crate) struct Socket<'a> {
-    /// A member's data directory, or a folder that holds several members' data directories.
-    pub(crate) dir: &'a Path,
-    pub(crate) dry_run: bool,
-    pub(crate) reason: Option<&'a str>,
-    pub(crate) json: bool,
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum ChangeVerb {
+    /// Make the primary hand over to another node. No acknowledged order is lost.
+    Transfer {
+        /// The next primary; by default the voter with the longest log.
+        #[arg(long, value_name = "NODE")]
+        to: Option<u8>,
+        #[command(flatten)]
+        at: AtLeader,
+    },
+    /// Change the acknowledgement rule of a running cluster.
+    #[command(override_usage = "gavel cluster rule [OPTIONS] [DIR|URL] <RULE>")]
+    Rule {
+        /// The rule; or in place of --admin a data directory or admin URLs, and then the rule.
+        #[arg(value_name = "DIR|URL|RULE")]
+        first: String,
+        /// quorum, held, local, memory, or how many nodes must have an order: durable=2,held=3.
+        #[arg(conflicts_with = "admin")]
+        rule: Option<CopyRule>,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
+    /// Compare digests of all members' state at one record. Any member takes this request.
+    Verify {
+        /// How long to wait for all members' digests.
+        #[arg(long, value_name = "SECONDS", default_value_t = 30)]
+        wait: u32,
+        #[command(flatten)]
+        at: AtLeader,
+    },
+    /// After a rolling upgrade: switch to the newest matching rules. This cannot be taken back.
+    Upgrade(AtLeader),
+    /// Make a standby take over from the primary.
+    Takeover(ChangeArgs),
+    /// Put a node into maintenance: it hands over, avoids leading and reports not ready.
+    Drain {
+        /// Return it to service.
+        #[arg(long)]
+        undo: bool,
+        #[command(flatten)]
+        change: ChangeArgs,
+    },
 }
 
-impl Socket<'_> {
-    pub(crate) fn transfer(&self, to: Option<u8>) -> Result<Outcome> {
-        let began = Instant::now();
-        self.change(Request::Transfer(to), None, |_, Effect { status, result }| {
-            result?;
-            let leader = status.leader.unwrap_or(status.node);
-            let took_ms = began.elapsed().as_secs_f64() * 1e3;
-            let text = format!("node {leader} leads now, after {took_ms:.1} ms");
-            Ok(self.print(&json!({ "leader": leader, "took_ms": took_ms }), &text, true))
-        })
-    }
+/// The arguments of a change that goes to the leader.
+#[derive(Debug, clap::Args)]
+pub(crate) struct AtLeader {
+    /// In place of --admin: the primary's data directory, the directory of `gavel cluster up
+    /// --dir`, or admin URLs with commas.
+    #[arg(value_name = "DIR|URL", conflicts_with = "admin")]
+    nodes: Option<String>,
+    #[command(flatten)]
+    change: ChangeArgs,
+}
 
-    pub(crate) fn rule(&self, rule: CopyRule) -> Result<Outcome> {
-        let SetAck { durable, held, .. } = rule.into();
-        self.change(Request::Rule { durable, held }, None, |before, Effect { status, result }| {
-            result?;
-            let Status { ack, ack_since, .. } = &status;
-            let old = &before.ack;
-            let risk = weaker(before, &status);
-            let answer =
-                json!({ "rule": ack, "record": ack_since, "before": old, "weaker": risk.is_some() });
-            let mut text = format!("rule {ack} counts from record {ack_since} on; before it was {old}");
-            text.extend(risk.map(|risk| format!("\nWEAKER than before: {risk}")));
-            Ok(self.print(&answer, &text, true))
-        })
-    }
-
-    pub(crate) fn verify(&self, wait_seconds: u32) -> Result<Outcome> {
-        self.change(Request::Verify, Some(wait_seconds), |_, effect| {
-            let found = effect.status.verification;
-            Ok(self.print(&json!(found), &found.to_string(), found.agree))
-        })
-    }
-
-    pub(crate) fn upgrade(&self) -> Result<Outcome> {
-        self.change(Request::UpgradeRules, None, |before, effect| {
-            let newest = before.matching_rules_max;
-            let late = || format!("version {newest} begins when a standby can take over");
-            effect.result.with_context(late)?;
-            let changed = before.matching_rules < newest;
-            let rest = if changed {
-                ". Builds without it cannot return"
-            } else {
-                ", the primary's newest"
-            };
-            let text = format!("The matching rules are at version {newest}{rest}.");
-            Ok(self.print(&json!({ "matching_rules": newest, "changed": changed }), &text, true))
-        })
-    }
-
-    /// Sends a request and waits for its effect. Then calls `show` with the earlier status and the
-    /// effect.
-    pub(super) fn change(
-        &self,
-        request: Request,
-        wait_seconds: Option<u32>,
-        show: impl FnOnce(&Status, Effect) -> Result<Outcome>,
-    ) -> Result<Outcome> {
-        let nodes = members(self.dir)?;
-        let reason = self.reason.map(String::from);
-        let envelope = Envelope { request, dry_run: self.dry_run, reason };
-        let (node, before, answer) = offer(&nodes, &envelope)?;
-        if let Answer::Checked(summary) = answer {
-            let text = format!("Dry run, nothing was changed. The result would be: {summary}");
-            return Ok(self.print(
-                &json!({ "dry_run": true, "summary": summary }),
-                &printable(&text),
-                true,
-            ));
+pub(crate) fn run(verb: &ChangeVerb) -> Result<Outcome> {
+    use ChangeVerb as V;
+    let set = |rule: &CopyRule| json!({ "rule": rule.to_string() });
+    match verb {
+        V::Transfer { to, at } => {
+            send(at.nodes.as_deref(), &at.change, "transfer_leadership", json!({ "to": to }))
         }
-        // After a membership change, ask the current leader: the node that accepted the request may
-        // be the one that was removed, and its successor may have started since.
-        let status = || match request {
-            Request::Members(_) => status_of(leader_of(&members(self.dir).ok()?).ok()?),
-            _ => status_of(node),
-        };
-        let timeout =
-            wait_seconds.map_or(usual_timeout(request), |it| Duration::from_secs(it.into()));
-        // The result of resending is ignored: a failure shows as a change that never takes effect.
-        let repeat = || _ = send(node, &envelope);
-        show(&before, await_effect((request, &before), timeout, &status, &repeat))
-    }
-
-    pub(super) fn print(&self, answer: &Value, text: &str, agrees: bool) -> Outcome {
-        match self.json {
-            true => println!("{answer}"),
-            false => println!("{text}"),
+        V::Rule { first, rule: Some(rule), change } => {
+            send(Some(first), change, "ack_rule", set(rule))
         }
-        Outcome::success_if(agrees)
+        V::Rule { first, rule: None, change } => {
+            post(change, "ack_rule", set(&first.parse().map_err(|why| anyhow!("{why}"))?))
+        }
+        V::Verify { wait, at } => {
+            send(at.nodes.as_deref(), &at.change, "verify", json!({ "wait_seconds": wait }))
+        }
+        V::Upgrade(at) => send(at.nodes.as_deref(), &at.change, "upgrade", json!({})),
+        V::Takeover(change) | V::Drain { undo: true, change }
+            if Node::places(change.connection.admin.clone()).len() > 1 =>
+        {
+            bail!(
+                "this verb is for one standby, and a list means the primary: give --admin one node"
+            )
+        }
+        V::Takeover(change) => post(change, "promote_to_primary", json!({})),
+        V::Drain { undo, change } => post(change, "maintenance", json!({ "enabled": !undo })),
     }
 }
 
-/// Sends a request to the leader among `nodes`. Returns that node, its status before, and its
-/// answer.
-fn offer<'a>(nodes: &'a [PathBuf], envelope: &Envelope) -> Result<(&'a Path, Status, Answer)> {
-    let until = Instant::now() + BUSY_MAX;
-    loop {
-        let may_retry = Instant::now() < until;
-        match leader_of(nodes) {
-            Ok(node) => {
-                let silent = || format!("the node on {} does not answer", node.display());
-                let before = status_of(node).with_context(silent)?;
-                // Do not send a membership change that is already in force: a node of an older
-                // build would refuse to add a member twice.
-                if matches!(envelope.request, Request::Members(it) if it.is_in_force(&before))
-                    && !envelope.dry_run
-                {
-                    return Ok((node, before, Answer::Proposed));
-                }
-                match send(node, envelope).with_context(silent)? {
-                    Answer::Refused(why) if why.ends_with(TRY_AGAIN) && may_retry => {}
-                    Answer::Refused(why) if why.contains("unknown variant `request`") => {
-                        bail!(
-                            "this node's build has no --dry-run and no --reason: nothing was changed"
-                        )
-                    }
-                    Answer::Refused(why) => bail!("{why}"),
-                    answer => return Ok((node, before, answer)),
-                }
-            }
-            Err(_) if may_retry => {}
-            Err(error) => return Err(error),
-        }
-        pause(BUSY_PAUSE);
+/// Sends a change to the leader of `nodes`, or else to the node of `--admin`. Prints the result.
+fn send(nodes: Option<&str>, change: &ChangeArgs, route: &str, body: Value) -> Result<Outcome> {
+    let Some(name) = nodes else { return post(change, route, body) };
+    let wait = Duration::from_secs(body["wait_seconds"].as_u64().unwrap_or(0));
+    let target = Target { name, user: &change.connection.user };
+    let (_, answer) = target.change(route, &body, change, Until::InForce(wait))?;
+    let is_json = change.connection.json;
+    if let Some(found) = answer.get("verification").filter(|_| is_json) {
+        println!("{found}");
+        return Ok(Outcome::success_if(found["agree"] == true));
     }
-}
-
-/// A warning about what the new acknowledgement rule can lose; `None` unless it is weaker than the
-/// old one.
-fn weaker(before: &Status, now: &Status) -> Option<String> {
-    let rule = |status: &Status| status.ack.parse::<CopyRule>().ok();
-    let old = rule(before)?;
-    let new = rule(now)?;
-    let voters = now.voters;
-    // A lone voter waits for its disk under every rule.
-    if voters < 2 || !new.is_weaker_than(old, voters) {
-        return None;
-    }
-    Some(match now.promise.as_str() {
-        "local" => format!(
-            "if another node takes over, acknowledged orders may be lost: at most the newest {}, \
-             and those of {} ms",
-            now.local_records_max, now.local_ms_max
-        ),
-        "memory" => format!(
-            "if {} of {voters} nodes fail at the same time, as in a power cut, acknowledged orders \
-             may be lost without a trace: at most the newest {}, and those of {} ms",
-            voters / 2 + 1,
-            now.local_records_max,
-            now.local_ms_max
-        ),
-        "held" => {
-            format!("orders are lost if {} of {voters} nodes fail at the same time", voters / 2 + 1)
-        }
-        _ => format!(
-            "orders are lost if the disks of {} of {voters} nodes are lost",
-            new.durable.among(voters)
-        ),
-    })
+    show((answer, print::applied), is_json)
 }

@@ -1,20 +1,20 @@
 //! `gavel cluster add`, `remove`, `replace`, `promote` and `demote`.
 //!
-//! Inputs -> outputs: the primary's data directory and a change -> the members afterwards.
+//! Inputs -> outputs: the primary's data directory or URL, and a change -> the members afterwards.
 //! Invariants: a change counts as done when a node's status shows it. The cluster carries it out,
 //! so ending this command does not cancel it.
 //! Not here: validating a change (gavel-replication).
 
-use super::changes::Socket;
-use super::control::{issues_of, leader_of, members, status_of};
+use super::target::{Target, Until};
+use crate::admin_api::{ChangeArgs, Connection, UserArgs, print, show};
 use crate::outcome::Outcome;
-use anyhow::{Result, ensure};
+use anyhow::Result;
+use gavel_api::model::{Change, ClusterMember, ClusterRole, Join, Leave, RoleChange};
 use gavel_contract::Address;
-use gavel_node::control::{Effect, Request, Unfinished};
-use gavel_node::membership_requests::{Change, Member, Role};
-use serde_json::json;
+use gavel_node::await_members;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::time::Duration;
 
 /// A change of the members.
 #[derive(Clone, Debug, clap::Subcommand)]
@@ -22,16 +22,16 @@ pub(crate) enum MemberVerb {
     /// Add a node: it copies the log as a learner, then gets its role.
     Add {
         #[command(flatten)]
-        target: Target,
+        args: MemberArgs,
         #[command(flatten)]
         new: NewNode,
     },
     /// Remove a member, or cancel its joining. A primary hands over first.
-    Remove(Target),
+    Remove(MemberArgs),
     /// Add node NEW, and remove NODE once NEW has caught up.
     Replace {
         #[command(flatten)]
-        target: Target,
+        args: MemberArgs,
         /// The new node's id.
         #[arg(value_name = "NEW")]
         successor: u8,
@@ -39,16 +39,18 @@ pub(crate) enum MemberVerb {
         new: NewNode,
     },
     /// Make a learner a voter.
-    Promote(Target),
+    Promote(MemberArgs),
     /// Make a voter a learner.
-    Demote(Target),
+    Demote(MemberArgs),
 }
 
 /// The arguments that all changes of the members share.
 #[derive(Clone, Debug, clap::Args)]
-pub(crate) struct Target {
-    /// The data directory of the node that leads, or the directory of `gavel cluster up --dir`.
-    dir: PathBuf,
+pub(crate) struct MemberArgs {
+    /// The primary's data directory, the directory of `gavel cluster up --dir`, or admin URLs with
+    /// commas.
+    #[arg(value_name = "DIR|URL")]
+    nodes: String,
     /// The node's id.
     node: u8,
     /// How long to wait for the change to complete; with 0, only until it is accepted.
@@ -63,6 +65,8 @@ pub(crate) struct Target {
     /// Print one line of JSON.
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    user: UserArgs,
 }
 
 /// A node that joins.
@@ -79,74 +83,98 @@ pub(crate) struct NewNode {
     role: Role,
 }
 
+/// What a member does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum Role {
+    /// Holds a copy of the log, votes, and may lead.
+    Voter,
+    /// Holds a copy of the log and never counts towards a majority.
+    Learner,
+    /// Votes and holds no copy.
+    Witness,
+}
+
 impl MemberVerb {
-    fn change(&self) -> (&Target, Change) {
-        let add = |node, NewNode { address, orders, role }, replaces| Change::Add {
-            node,
-            address,
-            orders,
-            role,
-            replaces,
+    /// The shared arguments, the change, and its route and body.
+    fn request(&self) -> (&MemberArgs, Change, &'static str, Value) {
+        let add = |args, node, new: &NewNode, replaces| {
+            let join = Join {
+                node,
+                address: new.address.to_string(),
+                orders: new.orders.to_string(),
+                learner: new.role == Role::Learner,
+                witness: new.role == Role::Witness,
+                replaces,
+            };
+            (args, Change::Join(join.clone()), "join_cluster", json!(join))
         };
         match self {
-            Self::Add { target, new } => (target, add(target.node, *new, None)),
-            Self::Replace { target, successor, new } => {
-                (target, add(*successor, *new, Some(target.node)))
+            Self::Add { args, new } => add(args, args.node, new, None),
+            Self::Replace { args, successor, new } => add(args, *successor, new, Some(args.node)),
+            Self::Remove(args) => {
+                let leave = Leave { node: args.node };
+                (args, Change::Leave(leave.clone()), "leave_cluster", json!(leave))
             }
-            Self::Remove(it) => (it, Change::Remove { node: it.node }),
-            Self::Promote(it) => (it, Change::SetRole { node: it.node, role: Role::Voter }),
-            Self::Demote(it) => (it, Change::SetRole { node: it.node, role: Role::Learner }),
+            Self::Promote(args) | Self::Demote(args) => {
+                let role = RoleChange { node: args.node, learner: matches!(self, Self::Demote(_)) };
+                (args, Change::SetRole(role.clone()), "member_role", json!(role))
+            }
         }
     }
 }
 
 /// Requests the change and waits until it is complete.
 pub(super) fn run(verb: &MemberVerb) -> Result<Outcome> {
-    let (target, change) = verb.change();
-    let Target { dir, wait, dry_run, reason, json, .. } = target;
+    let (args, change, route, body) = verb.request();
+    let target = Target { name: &args.nodes, user: &args.user };
     if matches!(verb, MemberVerb::Remove(_) | MemberVerb::Replace { .. }) {
-        warn_of_last_copy(target)?;
+        warn_of_last_copy(&target, args.node)?;
     }
-    let socket = Socket { dir, dry_run: *dry_run, reason: reason.as_deref(), json: *json };
-    socket.change(Request::Members(change), Some(*wait), |before, Effect { status, result }| {
-        let done = match result {
-            Ok(()) => true,
-            Err(Unfinished::Late) => false,
-            Err(lost) => return Err(lost.into()),
-        };
-        ensure!(
-            *wait == 0 || change.has_begun(&status.members),
-            "the change was accepted and is not in the list of members: run the command again at \
-             the primary"
-        );
-        let mut lines: Vec<_> = status.members.iter().map(Member::to_string).collect();
-        lines.push(if done { tolerance(&status.members) } else { UNFINISHED.into() });
-        for peer in status.peers.iter().filter(|peer| peer.votes && !peer.is_up()) {
-            let why = if peer.answers { "cannot store records" } else { "does not answer" };
-            lines.push(format!("Node {} {why}, and counts as failed.", peer.node));
+    let options = ChangeArgs {
+        dry_run: args.dry_run,
+        reason: args.reason.clone(),
+        idempotency_key: None,
+        connection: Connection::default(),
+    };
+    let (before, answer) = target.change(route, &body, &options, Until::Accepted)?;
+    if args.dry_run {
+        return show((answer, print::applied), args.json);
+    }
+    // Ask the current leader: the node that accepted the change may be the one that was removed,
+    // and its successor may have started since.
+    let poll = || Some(target.leader(&target.places().ok()?).ok()?.1);
+    let wait = Duration::from_secs(args.wait.into());
+    let (now, done) = await_members(&change, &before, wait, &poll)?;
+    if args.json {
+        let changed = &answer["changed"];
+        println!("{}", json!({ "done": done, "changed": changed, "members": now.members }));
+    } else {
+        now.members.iter().for_each(|member| println!("{member}"));
+        println!("{}", if done { tolerance(&now.members) } else { UNFINISHED.into() });
+        for peer in now.peers.iter().filter(|peer| peer.voter && !peer.is_up()) {
+            let why = if peer.silent { "does not answer" } else { "cannot store records" };
+            println!("Node {} {why}, and counts as failed.", peer.node);
         }
-        let changed = !change.is_in_force(before);
-        let answer = json!({ "done": done, "changed": changed, "members": status.members });
-        Ok(socket.print(&answer, &lines.join("\n"), done || *wait == 0))
-    })
+    }
+    Ok(Outcome::success_if(done || wait.is_zero()))
 }
 
-/// Warns if a member on this host waits for history from the node that is to leave or has evicted
-/// trades of today, or if no other member stores what that node does.
-fn warn_of_last_copy(Target { dir, node, .. }: &Target) -> Result<()> {
-    let nodes = members(dir)?;
-    let status = leader_of(&nodes).ok().and_then(|leader| status_of(leader));
-    for store in status.map(|it| stored_only_by(&it.members, *node)).unwrap_or_default() {
+/// Warns if one of the named members waits for history from the node that is to leave or has
+/// evicted trades of today, or if no other member stores what that node does.
+fn warn_of_last_copy(target: &Target<'_>, node: u8) -> Result<()> {
+    let places = target.places()?;
+    let members = target.leader(&places).map(|(_, view)| view.members);
+    for store in stored_only_by(&members.unwrap_or_default(), node) {
         eprintln!(
             "gavel: WARNING: node {node} has the last copy of the stored {store}, because the \
              other members have {store}.store_mib = 0. Keep its data directory."
         );
     }
     let mut risks = BTreeSet::new();
-    for member in &nodes {
-        let stays = status_of(member).is_some_and(|it| it.node != *node);
-        for issue in issues_of(member) {
-            risks.extend(at_risk(&issue.code, &issue.summary, *node, stays));
+    for status in places.iter().flat_map(|place| target.status(place)) {
+        let stays = status.replication.node != node;
+        for issue in status.issues {
+            risks.extend(at_risk(&issue.code, &issue.summary, node, stays));
         }
     }
     for what in risks {
@@ -170,10 +198,10 @@ fn at_risk(code: &str, summary: &str, node: u8, stays: bool) -> Option<&'static 
 }
 
 /// The stores that `node` has, and that all other staying members have switched off.
-fn stored_only_by(members: &[Member], node: u8) -> Vec<&'static str> {
-    let holders = members.iter().filter(|it| it.role != Role::Witness && it.state != "removed");
+fn stored_only_by(members: &[ClusterMember], node: u8) -> Vec<&'static str> {
+    let holders = members.iter().filter(|it| !it.is(ClusterRole::Witness) && it.state != "removed");
     let holders: Vec<_> = holders.filter(|it| it.node == node || it.state != "leaving").collect();
-    let is_last = |is_off: fn(&Member) -> bool| {
+    let is_last = |is_off: fn(&ClusterMember) -> bool| {
         holders.len() > 1 && holders.iter().filter(|it| !is_off(it)).map(|it| it.node).eq([node])
     };
     let reports = is_last(|it| it.stores_no_reports).then_some("reports");
@@ -190,10 +218,10 @@ const UNFINISHED: &str = "Accepted and not complete yet: the cluster goes on wit
     history_fetching or history_missing.";
 
 /// How many failures the active members tolerate.
-fn tolerance(members: &[Member]) -> String {
-    let count = |role| members.iter().filter(|it| it.state == "active" && it.role == role).count();
-    let copies = count(Role::Voter);
-    let witnesses = count(Role::Witness);
+fn tolerance(members: &[ClusterMember]) -> String {
+    let count = |role| members.iter().filter(|it| it.state == "active" && it.is(role)).count();
+    let copies = count(ClusterRole::Voter);
+    let witnesses = count(ClusterRole::Witness);
     let spare = copies.saturating_sub((copies + witnesses) / 2 + 1);
     format!("Done. The cluster keeps trading if {spare} of its {copies} voters fail.")
 }
@@ -204,14 +232,12 @@ mod tests {
 
     #[test]
     fn the_last_staying_member_with_a_store_has_the_last_copy() {
-        let member = |node, state: &str, stores_no_trades| Member {
+        let member = |node, state: &str, stores_no_trades| ClusterMember {
             node,
-            role: Role::Voter,
+            role: Some(ClusterRole::Voter),
             state: state.into(),
-            address: "127.0.0.1:1".parse().unwrap(),
-            orders: "127.0.0.1:2".parse().unwrap(),
-            stores_no_reports: false,
             stores_no_trades,
+            ..ClusterMember::default()
         };
         for (state, last) in [("active", ""), ("leaving", "trades"), ("removed", "trades")] {
             let all =

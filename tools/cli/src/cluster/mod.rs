@@ -5,26 +5,25 @@
 
 mod alone;
 mod changes;
-mod control;
 mod members;
-mod through_api;
+mod status;
+mod target;
 
 use crate::outcome::Outcome;
 use anyhow::{Context, Result};
 use gavel_drills::up::{self, UpArgs};
 use gavel_history::recovery::Founders;
 use std::path::PathBuf;
-use through_api::ClusterAdminVerb;
 
 /// Subcommands of `gavel cluster`.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum ClusterVerb {
     /// Run a cluster on this machine, on loopback, until Ctrl-C.
     Up(UpArgs),
-    /// Show the role, term and log position of each member on this host.
-    Status(control::StatusArgs),
+    /// Show the role, term and log position of each member.
+    Status(status::StatusArgs),
     #[command(flatten)]
-    Admin(ClusterAdminVerb),
+    Change(changes::ChangeVerb),
     /// Change the members.
     #[command(flatten)]
     Members(members::MemberVerb),
@@ -46,8 +45,8 @@ pub(crate) enum ClusterVerb {
 pub(crate) fn run(verb: &ClusterVerb) -> Result<Outcome> {
     match verb {
         ClusterVerb::Up(args) => up::run(args),
-        ClusterVerb::Status(args) => control::status(args),
-        ClusterVerb::Admin(verb) => through_api::run(verb),
+        ClusterVerb::Status(args) => status::run(args),
+        ClusterVerb::Change(verb) => changes::run(verb),
         ClusterVerb::Members(verb) => members::run(verb),
         ClusterVerb::Alone(args) => alone::run(args, Founders::ConfiguredPeers),
         ClusterVerb::SwitchSite(args) => alone::run(args, Founders::ThisNode),

@@ -12,7 +12,7 @@ use gavel_history::Moment;
 use gavel_history::backup::{self, Manifest};
 use gavel_history::data_directory::{IDENTITY, node_kind};
 use gavel_history::recovery::{self, Counts, LostControls, Made, Rebuilt, Request};
-use gavel_node::control::why_stale;
+use gavel_node::why_stale;
 use gavel_text::printable;
 use std::path::PathBuf;
 use std::sync::Arc;

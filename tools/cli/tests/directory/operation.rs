@@ -117,6 +117,35 @@ fn an_acknowledgement_rule_that_the_directory_would_not_keep_is_refused() {
 }
 
 #[test]
+fn a_directory_node_serves_the_routes_of_its_cluster_and_none_of_a_venue() {
+    let (_dir, cluster) = start(3);
+    let data = cluster.nodes[leader(&cluster)].data();
+    succeed(gavel("cluster status").arg(data));
+    for verb in ["venue show", "venue stop-orders", "node take-snapshot"] {
+        let done = gavel(verb).arg("--admin").arg(data).output().unwrap();
+        let said = String::from_utf8_lossy(&done.stderr);
+        assert!(!done.status.success() && said.contains("A directory node"), "{verb}: {said}");
+    }
+}
+
+#[test]
+fn a_handover_by_etcds_api_is_audited() {
+    let (_dir, cluster) = start(3);
+    let lead = leader(&cluster);
+    let old = &cluster.nodes[lead];
+    let next = (lead + 1) % 3;
+    let body = format!(r#"{{"targetID":"{}"}}"#, next + 1);
+    until("the handover", || {
+        http(old.addr(), "POST /v3/maintenance/transfer-leadership", &body);
+        (leader(&cluster) == next).then_some(())
+    });
+    until("its audit record", || {
+        let audit = std::fs::read_to_string(old.data().join("audit.jsonl")).ok()?;
+        audit.contains(r#""actor":"etcd API""#).then_some(())
+    });
+}
+
+#[test]
 fn a_full_store_says_so_until_its_quota_is_raised_by_a_reload() {
     let (dir, cluster) = start(1);
     let at = cluster.nodes[0].addr();

@@ -35,7 +35,7 @@ fn keys_and_revisions_come_back_from_a_backup_and_from_the_last_survivor() {
     // A backup holds only what is on the node's disk, so let the disk catch up first.
     assert!(succeeds(dir.path(), "cluster verify node-1"));
     let audit = std::fs::read_to_string(dir.path().join("node-1/audit.jsonl")).unwrap();
-    assert!(audit.contains("POST /admin/verify"), "a node without an admin API audits: {audit}");
+    assert!(audit.contains("POST /admin/verify"), "a directory node audits: {audit}");
     assert!(succeeds(dir.path(), "data backup node-1 backup"));
     drop(directory);
 

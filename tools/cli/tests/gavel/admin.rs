@@ -1,5 +1,6 @@
 //! The verbs that mirror the admin API, against a real cluster and a real node.
 
+use crate::members::{operate, refused};
 use crate::{gavel, gavel_json, place};
 use gavel_api::client::{Client, Credentials};
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
@@ -52,9 +53,15 @@ impl Cluster {
         self.until(nodes, line, |_, answer| answer["changed"].is_boolean())
     }
 
+    /// The admin URLs of these nodes, with commas.
+    fn urls(&self, nodes: &[u8]) -> String {
+        let file = |node| self.dir.path().join(format!("node-{node}/admin.url"));
+        let url = |node| std::fs::read_to_string(file(node)).unwrap().trim().to_owned();
+        nodes.iter().map(url).collect::<Vec<_>>().join(",")
+    }
+
     fn probe(&self, node: u8, path: &str) -> Option<u16> {
-        let url = std::fs::read_to_string(self.dir.path().join(format!("node-{node}/admin.url")));
-        let client = Client::new(&url.unwrap(), &Credentials::default()).unwrap();
+        let client = Client::new(&self.urls(&[node]), &Credentials::default()).unwrap();
         client.send(&format!("GET {path}"), &[], "").ok().map(|response| response.status)
     }
 }
@@ -118,7 +125,7 @@ fn a_removed_node_does_not_pass_its_state_off_as_the_venues() {
     let mut cluster = Cluster::start();
     let rest = &[2, 3];
     cluster.change(&[1, 2, 3], "cluster transfer --to 2");
-    cluster.change(rest, "cluster leave 1");
+    operate(cluster.dir.path(), &format!("remove {} 1", cluster.urls(rest)));
     cluster.until(&[1], "status", |_, status| finds(status, "removed"));
     for line in
         ["venue kill-switch list", "venue limits", "venue limits 7", "venue instrument show"]
@@ -156,7 +163,7 @@ fn a_planned_switchover_follows_the_runbook() {
 }
 
 #[test]
-fn the_api_and_the_control_socket_share_their_checks_and_their_audit_trail() {
+fn the_port_and_the_socket_share_their_checks_and_their_audit_trail() {
     let cluster = Cluster::start();
     let all = &[1, 2, 3];
     let (primary, _) =
@@ -179,25 +186,50 @@ fn the_api_and_the_control_socket_share_their_checks_and_their_audit_trail() {
     });
 
     let dir = cluster.dir.path();
-    let tried = crate::members::operate(dir, "rule . local --dry-run");
+    let tried = operate(dir, "rule . local --dry-run");
     assert!(tried["summary"].as_str().unwrap().contains("WEAKER"), "{tried}");
-    assert_eq!(crate::members::operate(dir, "rule . quorum --reason drill")["rule"], "quorum");
+    let changed = operate(dir, "rule . quorum --reason drill");
+    assert!(changed["summary"].as_str().unwrap().contains("rule is quorum"), "{changed}");
     let (_, trail) = cluster.until(all, "node audit", |_, audit| {
         audit["records"].as_array().into_iter().flatten().any(|record| {
-            let who = [&record["actor"], &record["request"], &record["reason"]];
-            who == ["control socket", "POST /admin/ack_rule", "drill"] && record["status"] == 200
+            let who = [&record["source"], &record["request"], &record["reason"]];
+            who == ["admin.sock", "POST /admin/ack_rule", "drill"] && record["status"] == 200
         })
     });
     assert!(trail["broken_at"].is_null() && !trail.to_string().contains(":\\\"local"), "{trail}");
 
     // The first transfer matters only if an election has come between.
-    gavel(dir, &["cluster", "transfer", ".", "--to", &primary.to_string()]);
-    crate::members::refused(dir, &format!("transfer . --to {primary}"), "the primary already");
-    cluster.until(&[primary], "node audit", |_, audit| {
+    let transfer = format!("transfer . --to {primary}");
+    operate(dir, &transfer);
+    assert_eq!(operate(dir, &transfer)["leader"], primary);
+    refused(dir, "transfer . --to 9", "not a member");
+    cluster.until(all, "node audit", |_, audit| {
         audit["records"].as_array().into_iter().flatten().any(|record| {
-            record["status"] == 409 && record["result"].to_string().contains("the primary already")
+            record["status"] == 409 && record["result"].to_string().contains("not a member")
         })
     });
+}
+
+#[test]
+fn a_member_without_an_admin_port_is_operated_through_its_socket() {
+    let mut cluster = Cluster::start();
+    let dir = cluster.dir.path();
+    let orders = cluster.nodes.addrs()[2];
+    cluster.nodes.kill(orders).unwrap();
+    let setup = Setup {
+        data: Some(dir.join("node-3")),
+        config: Some(dir.join("node-3.toml")),
+        reuses_log: true,
+        flags: vec!["--admin=off".into()],
+        ..Setup::default()
+    };
+    let mut third = PrivateNode::spawn_as(GAVEL.into(), &setup, Some(orders)).unwrap();
+    third.wait_ready().unwrap();
+    assert!(!dir.join("node-3/admin.url").exists());
+    assert_eq!(operate(dir, "transfer . --to 3")["leader"], 3);
+    assert_eq!(operate(dir, "verify node-3")["agree"], true);
+    operate(dir, "drain --admin node-3");
+    assert_eq!(operate(dir, "status node-3")["nodes"][0]["maintenance"], true);
 }
 
 #[test]
@@ -224,14 +256,16 @@ fn after_a_crash_the_survivors_say_who_leads_and_what_is_wrong() {
     cluster.until(rest, &format!("cluster transfer --to {dead}"), |_, no| {
         no["code"] == "no_successor"
     });
-    let leave = format!("cluster leave {} --dry-run", rest[0]);
-    cluster.until(rest, &leave, |_, no| no["detail"].to_string().contains("majority"));
+    let dir = cluster.dir.path();
+    let urls = cluster.urls(all);
+    assert_eq!(operate(dir, &format!("status {urls}"))["nodes"].as_array().unwrap().len(), 2);
+    refused(dir, &format!("remove {urls} {} --dry-run", rest[0]), "majority");
 
-    cluster.change(rest, &format!("cluster leave {dead}"));
+    operate(dir, &format!("remove {urls} {dead}"));
     cluster.until(rest, "status", |_, status| status["replication"]["voters"] == 2);
     std::fs::remove_dir_all(cluster.nodes.data(orders).unwrap()).unwrap();
     cluster.nodes.restart(orders).unwrap();
-    cluster.change(rest, &format!("cluster join {dead} --address {address} --orders {orders}"));
+    operate(dir, &format!("add {urls} {dead} --address {address} --orders {orders}"));
     cluster.until(&[dead], "status", |node, status| {
         finds(status, "kill_switch") && cluster.probe(node, "/readyz") == Some(200)
     });
@@ -333,7 +367,7 @@ fn commands_that_need_a_stopped_member_are_refused_and_its_survivor_backs_up_wit
     assert!(venue.json(1, "data backup nodes/node-1 cut-off")["stale"].is_string());
     venue.json(0, "data backup nodes/node-1 accepted --allow-stale");
     assert_eq!(gavel_history::backup::last_made(&venue.path("nodes/node-1")), noted);
-    venue.refuses(2, "cluster promote nodes/node-1 2", "does not lead");
+    venue.refuses(2, "cluster promote nodes/node-1 2", "Send this request to the primary");
 }
 
 #[test]

@@ -33,15 +33,21 @@ fn with_frozen_standby(test: impl FnOnce(&mut PrivateCluster, &Path, u64, &mut d
     let mut nodes = cluster(dir.path(), "memory");
     // Dropped before the nodes, because a process on a frozen disk cannot end.
     let mut steps = disk.stdin.take().unwrap();
-    wait("it votes", &mut || status(&data).filter(|it| it.voters == 3 && it.commit == it.last));
+    wait("it votes", &mut || {
+        status(&data).filter(|it| it.voters == 3 && it.commit_index == it.last_index)
+    });
     // A new voter still writes its vote file, and takes no records while that hangs.
     trade(nodes.addrs(), 2, 50);
-    wait("it writes", &mut || status(&data).filter(|it| it.last > 50 && it.durable == it.last));
+    wait("it writes", &mut || {
+        status(&data).filter(|it| it.last_index > 50 && it.durable_index == it.last_index)
+    });
     writeln!(steps).unwrap();
     said.next().unwrap().unwrap();
     trade(nodes.addrs(), 1, 50);
-    let received =
-        wait("it receives", &mut || status(&data).filter(|it| it.last >= it.durable + 50)).last;
+    let received = wait("it receives", &mut || {
+        status(&data).filter(|it| it.last_index >= it.durable_index + 50)
+    })
+    .last_index;
     test(&mut nodes, &data, received, &mut || writeln!(steps).unwrap());
     drop(steps);
     disk.wait().unwrap();

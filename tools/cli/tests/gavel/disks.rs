@@ -9,8 +9,8 @@ use gavel_api::failover_client::Nodes;
 use gavel_api::model::Replication;
 use gavel_lab::Signal;
 use gavel_lab::cluster::PrivateCluster;
+use gavel_lab::cluster::node_status;
 use gavel_lab::node::{PrivateNode, Setup};
-use gavel_node::control::{Answer, Request, ask};
 use gavel_node::health_issues::HealthIssue;
 use std::net::SocketAddr;
 use std::os::unix::fs::FileExt;
@@ -34,17 +34,14 @@ pub(crate) fn advice(data: &Path, code: &str) -> String {
 }
 
 pub(crate) fn issues(data: &Path) -> Option<Vec<HealthIssue>> {
-    match ask(data, Request::HealthIssues) {
-        Ok(Answer::HealthIssues(issues)) => Some(issues),
-        _ => None,
-    }
+    Some(node_status(data)?.issues)
 }
 
 /// Waits until all three nodes are voters, and checks that they have the same state.
 fn heal(dir: &Path, nodes: &PrivateCluster) {
     wait("all vote", &mut || {
         let peers = status(&data(nodes, leader(nodes)))?.peers;
-        (peers.iter().filter(|peer| peer.votes && peer.durable > 0).count() == 2).then_some(())
+        (peers.iter().filter(|peer| peer.voter && peer.match_index > 0).count() == 2).then_some(())
     });
     operate(dir, "verify nodes --wait 30");
 }
@@ -157,7 +154,7 @@ fn old_members_do_not_serve_beside_a_survivor_that_lists_only_itself() {
             let advice = advice(&dir, "two_histories");
             (advice.starts_with("Stop nodes 2, 3") && advice.contains("of node 1")).then_some(())
         });
-        assert_eq!(status(&dir).unwrap().serves, dir == own);
+        assert_eq!(status(&dir).unwrap().primary, dir == own);
     }
 }
 
@@ -194,7 +191,7 @@ fn a_learner_takes_over_with_its_configuration_and_the_old_site_stops() {
     }
     nodes.restart(addrs[0]).unwrap();
     advice(&data(&nodes, addrs[0]), "two_histories");
-    assert!(status(&own).unwrap().serves);
+    assert!(status(&own).unwrap().primary);
 
     // A reader that has seen the new history takes nothing more from the old one.
     let places = [&data(&nodes, addrs[0]), &own].map(|dir| dir.display().to_string());
@@ -303,7 +300,7 @@ fn old_members_do_not_serve_beside_a_node_that_went_on_alone_and_it_grows_back_t
                 .starts_with("Stop nodes 2, 3")
                 .then_some(())
         });
-        assert!(!status(&data(&nodes, addr)).unwrap().serves);
+        assert!(!status(&data(&nodes, addr)).unwrap().primary);
     }
     for addr in old {
         nodes.kill(addr).unwrap();

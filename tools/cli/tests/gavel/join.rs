@@ -5,9 +5,9 @@ use crate::{SMALL_MEMORY, gavel, gavel_json, place};
 use gavel_client::{Client, ClientConfig, Limit};
 use gavel_command::pause::pause;
 use gavel_lab::Signal;
+use gavel_lab::cluster::status_of;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::{PrivateNode, Setup};
-use gavel_node::control::{Answer, Request, ask};
 use gavel_types::{ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
 use serde_json::Value;
 use std::net::SocketAddr;
@@ -91,14 +91,11 @@ fn a_node_whose_directory_is_gone_comes_back_with_the_same_book() {
     wait("it begins anew", &mut || cluster.is_ready(addrs[2]).unwrap());
 
     // A ready node may still be receiving the records after the snapshot.
-    let status = |node: &Path| match ask(node, Request::Status) {
-        Ok(Answer::Status(status)) => Some(status),
-        _ => None,
-    };
     wait("it has all that the others have, and votes", &mut || {
-        let all = [&first, &second, &third].map(|node| status(node));
+        let all = [&first, &second, &third].map(|node| status_of(node));
         let [Some(one), Some(two), Some(new)] = all else { return false };
-        new.voters == 3 && new.durable.min(new.commit) >= one.last.max(two.last)
+        new.voters == 3
+            && new.durable_index.min(new.commit_index) >= one.last_index.max(two.last_index)
     });
     cluster.signal(addrs[0], Signal::USR1).unwrap();
     cluster.stop().unwrap();

@@ -7,9 +7,9 @@ use crate::trades::Follower;
 use crate::venue::Venue;
 use crate::{gavel, gavel_json, place};
 use gavel_client::{Client, Event};
+use gavel_lab::cluster::begin_change;
 use gavel_lab::gateways::PrivateGateways;
 use gavel_lab::node::{PrivateNode, Setup};
-use gavel_node::control::{Request, ask};
 use serde_json::Value;
 use std::net::SocketAddr;
 use std::os::unix::fs::symlink;
@@ -17,6 +17,8 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
+
+const DRAIN: &str = r#"{"enabled":true}"#;
 
 /// Starts a node that no other node's configuration lists. Returns it and its command-line options.
 fn newcomer(dir: &Path, id: u8) -> (PrivateNode, String) {
@@ -108,8 +110,8 @@ fn members_are_added_replaced_and_removed_while_a_client_trades() {
     old.stop().unwrap();
     old.restart(addrs[1]).unwrap();
     wait("node 4 leads", &mut || {
-        ask(&dir.join("nodes/node-2"), Request::Maintenance(true)).ok()?;
-        status(fourth.data()).filter(|status| status.serves)
+        begin_change(&dir.join("nodes/node-2"), "maintenance", DRAIN).ok()?;
+        status(fourth.data()).filter(|status| status.primary)
     });
     assert_eq!(trade(vec![addrs[1]], 1, 5).len(), 5);
     // A node that was down when it was removed learns of it, and can be added again.
@@ -118,10 +120,9 @@ fn members_are_added_replaced_and_removed_while_a_client_trades() {
     let own = wait("node 3 knows", &mut || {
         status(&third)?.members.into_iter().find(|it| it.node == 3 && it.state == "removed")
     });
-    operate(
-        dir,
-        &format!("add nodes 3 --address {} --orders {} --wait 10", own.address, own.orders),
-    );
+    let address = own.address.unwrap();
+    let orders = own.orders.unwrap();
+    operate(dir, &format!("add nodes 3 --address {address} --orders {orders} --wait 10"));
     fourth.stop().unwrap();
 }
 
@@ -139,7 +140,7 @@ fn a_change_is_followed_to_a_primary_that_appears_in_the_folder_meanwhile() {
     let old = status(nodes.data(leader(&nodes)).unwrap()).unwrap().node;
     let idle = old % 3 + 1;
     let heir = (old + 1) % 3 + 1;
-    ask(&data(idle), Request::Maintenance(true)).unwrap();
+    begin_change(&data(idle), "maintenance", DRAIN).unwrap();
     std::fs::create_dir(&seen).unwrap();
     show(old);
     show(idle);
@@ -172,8 +173,8 @@ fn a_change_that_would_stop_the_cluster_is_refused_with_the_reason() {
     assert!(states(&added).ends_with("6 witness active"), "{added}");
     wait("a witness is not behind", &mut || {
         let folders = std::fs::read_dir(dir.join("nodes")).unwrap().flatten();
-        let mut peers = folders.filter_map(|it| status(&it.path())).flat_map(|it| it.peers);
-        peers.find(|peer| peer.node == 6 && peer.behind == 0)
+        let mut views = folders.filter_map(|it| status(&it.path()));
+        views.find(|view| view.peers.iter().any(|peer| peer.node == 6 && view.behind(peer) == 0))
     });
     wait("a witness refuses an export", &mut || {
         let output = gavel(dir, &["venue", "trades", "--stale", "--admin", "nodes/node-6"]);
@@ -198,8 +199,8 @@ fn a_standby_that_asks_for_the_lead_gets_it() {
     let first = leader(&nodes);
     let standby = nodes.data(*nodes.addrs().iter().rfind(|addr| **addr != first).unwrap()).unwrap();
     wait("it leads", &mut || {
-        ask(standby, Request::Promote).ok()?;
-        status(standby).filter(|status| status.serves)
+        begin_change(standby, "promote_to_primary", "{}").ok()?;
+        status(standby).filter(|status| status.primary)
     });
 }
 

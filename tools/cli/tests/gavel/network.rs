@@ -7,8 +7,8 @@ use gavel_command::pause::pause;
 use gavel_io::free_ports::free_address;
 use gavel_lab::Signal;
 use gavel_lab::cluster::PrivateCluster;
+use gavel_lab::cluster::node_status;
 use gavel_lab::node::{PrivateNode, Setup};
-use gavel_node::control::{Answer, Request, ask};
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 fn issues(data: &Path) -> Option<Vec<String>> {
-    let Ok(Answer::HealthIssues(found)) = ask(data, Request::HealthIssues) else { return None };
+    let found = node_status(data)?.issues;
     Some(found.into_iter().map(|issue| issue.code).filter(|code| code != "disk_low").collect())
 }
 

@@ -37,7 +37,7 @@ impl Site {
     /// Plants a bug for all later records: a failpoint, how it fails, and its instrument.
     fn plant(&self, bug: &str) {
         let statuses = self.cluster.addrs().into_iter().filter_map(|it| self.cluster.status(it));
-        let first = statuses.map(|status| status.commit).max().unwrap() + 1;
+        let first = statuses.map(|status| status.commit_index).max().unwrap() + 1;
         fs::write(self.venue.path("failpoint"), format!("{bug} {first}")).unwrap();
     }
 

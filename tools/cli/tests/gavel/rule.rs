@@ -5,9 +5,9 @@ use crate::{gavel, gavel_json, place};
 use gavel_client::{Client, ClientConfig, Event, Follow, Limit};
 use gavel_io::storage::SegmentReader;
 use gavel_journal::recovery::{LogPoint, scan};
+pub(crate) use gavel_lab::cluster::status_of as status;
 use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use gavel_lab::node::{PrivateNode, Setup};
-use gavel_node::control::{Answer, Request, Status, ask};
 use gavel_types::{AckRule, ClOrdId, Price, Qty, SessionUuid, Side, SymbolId, TimeInForce};
 use serde_json::Value;
 use std::io::Write;
@@ -92,18 +92,11 @@ pub(crate) fn wait<T>(what: &str, look: &mut dyn FnMut() -> Option<T>) -> T {
     }
 }
 
-pub(crate) fn status(data: &Path) -> Option<Status> {
-    match ask(data, Request::Status) {
-        Ok(Answer::Status(status)) => Some(status),
-        _ => None,
-    }
-}
-
 /// The address of the node that serves.
 pub(crate) fn leader(cluster: &PrivateCluster) -> SocketAddr {
     wait("somebody leads", &mut || {
         let serves =
-            |addr: &SocketAddr| status(cluster.data(*addr)?).filter(|status| status.serves);
+            |addr: &SocketAddr| status(cluster.data(*addr)?).filter(|status| status.primary);
         cluster.addrs().into_iter().find(|addr| serves(addr).is_some())
     })
 }
@@ -163,7 +156,7 @@ fn a_rule_that_is_changed_outlives_failover_and_restart() {
         let (code, report) = gavel_json(dir.path(), &change);
         (code == 0).then_some(report)
     });
-    assert_eq!(report["weaker"], false, "{report}");
+    assert!(!report["summary"].as_str().unwrap().contains("WEAKER"), "{report}");
     assert!(trade(nodes.addrs(), 2, 20).iter().all(|rule| *rule == AckRule::Quorum));
     assert_eq!(rule_of_all(&nodes).0, "durable=3,held=3");
     nodes.stop().unwrap();
@@ -236,8 +229,8 @@ fn write_alone(nodes: &mut PrivateCluster, session: u8) -> Option<SocketAddr> {
     (1..=5).for_each(|id| submit(&mut client, id));
     let data = nodes.data(first).unwrap();
     let is_ahead = wait("its disk has all of its log, and it leads no more", &mut || {
-        let status = status(data).filter(|status| status.durable == status.last)?;
-        let is_ahead = status.last > status.commit;
+        let status = status(data).filter(|status| status.durable_index == status.last_index)?;
+        let is_ahead = status.last_index > status.commit_index;
         (is_ahead || status.role != "leader").then_some(is_ahead)
     });
     if is_ahead {
@@ -259,7 +252,9 @@ fn the_log_of_a_member_that_cut_off_its_end_has_the_digest_of_the_others() {
     nodes.restart(first).unwrap();
     wait("it has what the others have", &mut || {
         let [own, other] = [first, leader(&nodes)].map(|addr| status(nodes.data(addr).unwrap()));
-        own.zip(other).filter(|(own, other)| own.commit == other.last && own.durable == own.last)
+        own.zip(other).filter(|(own, other)| {
+            own.commit_index == other.last_index && own.durable_index == own.last_index
+        })
     });
     nodes.stop().unwrap();
     let from = LogPoint::ORIGIN;

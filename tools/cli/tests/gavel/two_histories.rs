@@ -14,7 +14,7 @@ use std::fs;
 use std::process::Command;
 
 fn serves(venue: &Venue, node: u8) -> bool {
-    status(&venue.path(&format!("nodes/node-{node}"))).is_some_and(|it| it.serves)
+    status(&venue.path(&format!("nodes/node-{node}"))).is_some_and(|it| it.primary)
 }
 
 fn kill_all(nodes: &mut PrivateCluster) {

@@ -54,7 +54,8 @@ fn new_matching_rules_begin_by_command_once_every_member_has_them() {
             follows(0);
         }
         operate(dir, "verify nodes --wait 30");
-        assert_eq!(operate(dir, "upgrade nodes")["matching_rules"], 7);
+        let upgraded = operate(dir, "upgrade nodes");
+        assert!(upgraded["summary"].as_str().unwrap().contains("at version 7."), "{upgraded}");
         operate(dir, "verify nodes --wait 30");
     });
     assert_eq!([0, 1, 2].map(|at| follows(at).matching_rules), [7; 3]);

@@ -109,7 +109,7 @@ impl Venue {
     /// # Errors
     /// If none does in time.
     pub fn leader(&self) -> Result<SocketAddr> {
-        let serves = |addr: &SocketAddr| self.cluster.status(*addr).is_some_and(|it| it.serves);
+        let serves = |addr: &SocketAddr| self.cluster.status(*addr).is_some_and(|it| it.primary);
         RECOVERY.find("a leader", || Ok(self.addrs().into_iter().find(serves)))
     }
 

@@ -13,13 +13,12 @@
 //! Not here: network namespaces and processes (gavel-lab).
 
 use crate::cluster::PrivateCluster;
-use crate::cluster::status_of;
+use crate::cluster::{begin_change, status_of};
 use crate::hosts::Net;
 use crate::pause::Wait;
 use crate::runner::Runner;
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use gavel_lab::Signal;
-use gavel_node::control::{Answer, Request, ask};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::thread::JoinHandle;
@@ -142,13 +141,14 @@ pub(super) fn await_healthy(runner: &mut Runner) -> Result<()> {
 pub(super) fn is_whole(cluster: &PrivateCluster) -> bool {
     let status = |addr: &SocketAddr| cluster.status(*addr);
     let addrs = cluster.addrs();
-    let Some(leader) = addrs.iter().filter_map(status).find(|node| node.serves) else {
+    let Some(leader) = addrs.iter().filter_map(status).find(|node| node.primary) else {
         return false;
     };
     leader.peers.iter().all(|peer| peer.failed_duties.is_empty())
         && addrs.iter().all(|addr| {
-            status(addr)
-                .is_some_and(|node| node.term == leader.term && node.durable >= leader.commit)
+            status(addr).is_some_and(|node| {
+                node.term == leader.term && node.durable_index >= leader.commit_index
+            })
         })
 }
 
@@ -205,9 +205,7 @@ fn transfer(primary: SocketAddr, runner: &mut Runner) -> Result<Trial> {
 
 /// Asks the primary with this data directory to hand over, and waits until it follows another node.
 fn hand_over(data: &Path) -> Result<()> {
-    if let Answer::Refused(why) = ask(data, Request::Transfer(None))? {
-        bail!("{why}");
-    }
+    begin_change(data, "transfer_leadership", "{}")?;
     TIMED.until("another node to lead", || {
         Ok(status_of(data).is_some_and(|it| it.role == "follower" && it.leader.is_some()))
     })

@@ -46,7 +46,7 @@ impl Service {
                 "Set admin.backup_dir and reload the configuration.",
             )
         })?;
-        if let Some(why) = crate::control::why_stale(&self.start.settings.data_dir) {
+        if let Some(why) = crate::cluster::staleness::why_stale(&self.start.settings.data_dir) {
             let detail =
                 format!("{why} Back up another member, or use `gavel data backup --allow-stale`.");
             return Err(Problem::conflict("not_current", detail));

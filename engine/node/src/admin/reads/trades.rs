@@ -10,10 +10,10 @@
 
 use super::fix_order_ids::Search;
 use crate::admin::service::Service;
-use crate::control::membership_requests::Role;
 use crate::poll_with_deadline::CHANGE_TIMEOUT;
 use crate::venue::shadow_queries::SHADOW_WAIT;
 use gavel_api::Problem;
+use gavel_api::model::ClusterRole;
 use gavel_api::model::{Export, ExportPage, TradeQuery};
 use gavel_book::Book;
 use gavel_contract::Clock;
@@ -85,7 +85,7 @@ impl Service {
     fn is_witness(&self) -> bool {
         let status = self.reference_handle.replicator.as_ref().and_then(|it| it.status());
         status.is_some_and(|status| {
-            status.members.iter().any(|it| it.node == status.node && it.role == Role::Witness)
+            status.members.iter().any(|it| it.node == status.node && it.is(ClusterRole::Witness))
         })
     }
 

@@ -383,6 +383,31 @@ fn a_stop_that_is_repeated_mistaken_or_only_tried_is_answered_while_the_shadow_s
 }
 
 #[test]
+fn a_change_of_the_cluster_does_not_queue_behind_one_that_waits_for_the_shadow() {
+    let (place, node, api) = start("");
+    api.ok("POST /admin/firms", r#"{"name":"a"}"#);
+    let drain = || {
+        hold_shadow(node.id()).then(|| {
+            let mut socket = TcpStream::connect(url(&place).trim_start_matches("http://")).unwrap();
+            let body = r#"{"name":"b"}"#;
+            let head = format!("POST /admin/firms HTTP/1.0\r\nContent-Length: {}", body.len());
+            write!(socket, "{head}\r\n\r\n{body}").unwrap();
+            // This stop first waits a while for the shadow, which gives the server time to read the
+            // request above.
+            api.ok("PATCH /admin/instruments/GVL3", r#"{"state":"suspended"}"#);
+            api.ok("POST /admin/maintenance", r#"{"enabled":true}"#);
+            socket
+        })
+    };
+    let Some(socket) = std::thread::scope(|scope| scope.spawn(drain).join().unwrap()) else {
+        return eprintln!("SKIPPED: a child cannot be traced");
+    };
+    // The first change was still waiting when the shadow came back.
+    let answer = std::io::read_to_string(socket).unwrap();
+    assert!(answer.contains(r#""changed":true"#), "{answer}");
+}
+
+#[test]
 fn a_change_that_has_waited_for_the_shadow_does_not_undo_a_later_stop() {
     let (place, node, api) = start("");
     api.ok("POST /admin/firms", r#"{"name":"a"}"#);

@@ -4,6 +4,7 @@ use super::{Api, start, url};
 use crate::support::client_frames::negotiate;
 use crate::support::{Client, Config, NodeDir};
 use gavel_admin::client::{Credentials, url_of};
+use gavel_api::{SOCKET_FILE, unix_socket};
 use gavel_wire::server::ServerMessage;
 use std::assert_matches;
 use std::fs;
@@ -89,6 +90,16 @@ fn the_socket_needs_no_token_where_the_port_does_and_goes_with_its_node() {
     node.terminate();
     node.wait().assert(0, &[]);
     assert!(!file.exists());
+}
+
+#[test]
+fn the_socket_works_under_a_path_that_is_too_long_for_its_address() {
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("d".repeat(120)).join("e".repeat(120));
+    fs::create_dir_all(&data).unwrap();
+    assert!(unix_socket::connect(&data, SOCKET_FILE).is_err(), "nothing listens");
+    let _listener = unix_socket::bind(&data, SOCKET_FILE).unwrap();
+    unix_socket::connect(&data, SOCKET_FILE).unwrap();
 }
 
 #[test]

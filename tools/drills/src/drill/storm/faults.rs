@@ -11,8 +11,8 @@ use crate::hosts::Net;
 use crate::pause::pause;
 use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
+use gavel_api::model::Replication;
 use gavel_lab::Signal;
-use gavel_node::control::Status;
 use gavel_types::Random;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -121,7 +121,7 @@ impl Storm {
     fn choose(&mut self, fault: Fault, wants_primary: bool) -> Result<Hit> {
         let addrs = self.cluster.addrs();
         let primary =
-            addrs.iter().position(|addr| self.cluster.status(*addr).is_some_and(|it| it.serves));
+            addrs.iter().position(|addr| self.cluster.status(*addr).is_some_and(|it| it.primary));
         let any = self.random.modulo(addrs.len() as u64) as usize;
         let at = primary.filter(|_| wants_primary || self.random.modulo(100) < 50).unwrap_or(any);
         let name = fault.to_possible_value().context("a fault has a name")?.get_name().to_owned();
@@ -230,7 +230,7 @@ impl Storm {
             }
             pause(LOOK);
             let mut others = self.cluster.addrs().into_iter().filter(|addr| *addr != hit.addr);
-            if leads && others.any(|addr| self.cluster.status(addr).is_some_and(|it| it.serves)) {
+            if leads && others.any(|addr| self.cluster.status(addr).is_some_and(|it| it.primary)) {
                 let tally = self.tally.entry(hit.name.clone()).or_default();
                 leads = false;
                 tally.replaced += 1;
@@ -260,9 +260,9 @@ impl Storm {
                 self.cluster.addrs().iter().map(|addr| self.cluster.status(*addr)).collect();
             let differs = all.iter().flatten().any(|it| it.verification.mismatches > 0);
             ensure!(!differs, "verification found a wrong state");
-            let is_settled = |it: &Status| {
+            let is_settled = |it: &Replication| {
                 it.members.iter().all(|member| member.state == "active")
-                    && it.peers.iter().all(|peer| peer.votes && peer.answers)
+                    && it.peers.iter().all(|peer| peer.voter && !peer.silent)
             };
             if all.iter().all(|it| it.as_ref().is_some_and(is_settled)) && is_whole(&self.cluster) {
                 return Ok(());

@@ -114,7 +114,7 @@ fn await_levels(site: &Site, parties: &mut Parties, truth: &mut Truth) -> Result
 
 /// Reads the archive up to the primary's present commit index.
 pub(super) fn read_log(site: &Site, truth: &mut Truth) -> Result<()> {
-    let committed = WAIT.find("a primary", || Ok(site.primary()))?.commit;
+    let committed = WAIT.find("a primary", || Ok(site.primary()))?.commit_index;
     WAIT.until("the archive", || Ok(truth.read(&site.dir.join("archive"))?.0 >= committed))
 }
 

@@ -10,11 +10,11 @@ use crate::drill::fix_engine::{PASSWORD, Resets};
 use crate::pause::pause;
 use anyhow::{Context, Result, ensure};
 use gavel_api::lock;
+use gavel_api::model::Replication;
 use gavel_client::{Client, ClientConfig, Key};
 use gavel_contract::Plan;
 use gavel_lab::gateways::PrivateGateways;
 use gavel_lab::node::{own_binary, scratch_dir};
-use gavel_node::control::Status;
 use gavel_text::hex;
 use gavel_types::{Random, SessionUuid, SymbolId};
 use std::fs::{self, File};
@@ -239,9 +239,9 @@ impl Site {
     }
 
     /// The status of the node that serves clients, if one does.
-    pub(super) fn primary(&self) -> Option<Status> {
+    pub(super) fn primary(&self) -> Option<Replication> {
         let cluster = lock(&self.cluster);
-        cluster.addrs().into_iter().filter_map(|addr| cluster.status(addr)).find(|it| it.serves)
+        cluster.addrs().into_iter().filter_map(|addr| cluster.status(addr)).find(|it| it.primary)
     }
 
     /// The data directories of the nodes that run, relative to the site's folder.

@@ -3,13 +3,14 @@
 //! Invariants: the answer comes from the node's own health issues and vote. An election that ends
 //! within [`GRACE`] does not make a backup stale.
 
-use super::protocol::{Answer, Request};
-use super::socket::ask;
+use gavel_api::client::Client;
+use gavel_api::model::{Severity, Status};
 use gavel_history::data_directory::vote_file;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 const GRACE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(5);
 const POLL: Duration = Duration::from_millis(50);
 
 /// Why a backup of the member on this data directory may lack acknowledged records.
@@ -30,13 +31,14 @@ pub fn why_stale(data: &Path) -> Option<String> {
 }
 
 fn doubt(data: &Path) -> Option<String> {
-    let Answer::Status(status) = ask(data, Request::Status).ok()? else { return None };
-    let Answer::HealthIssues(issues) = ask(data, Request::HealthIssues).ok()? else { return None };
+    let Status { replication, issues, .. } =
+        Client::on_socket(data, TIMEOUT).ok()?.quick_status().ok()?;
+    replication.cluster?;
     let mut doubts = issues.into_iter().filter(|issue| match issue.code.as_str() {
         "joining" | "catching_up" | "history_fetching" | "history_missing" => true,
         // On a leader these health issues stop order entry, but its log is still current.
-        "disk_full" | "rule_unmet" if status.role == "leader" => false,
-        _ => issue.severity == gavel_api::model::Severity::Critical,
+        "disk_full" | "rule_unmet" if replication.role == "leader" => false,
+        _ => issue.severity == Severity::Critical,
     });
     doubts.next().map(|issue| issue.summary)
 }

@@ -1,11 +1,12 @@
-//! Waits until a request that a member has accepted is in force. The node uses this for its admin
-//! API and its audit trail, and `gavel` uses it over the control socket, with nodes of any build.
+//! Waits until a request that a member has accepted is in force. The node waits for its answer and
+//! its audit trail. `gavel` waits for a change of the members, which may outlast that node.
 //!
 //! Inputs -> outputs: a request, and the member's status before and since -> an [`Effect`].
 
-use super::protocol::{Request, Status};
-use gavel_contract::CopyRule;
-use gavel_types::SetAck;
+use crate::cluster::member_changes;
+use gavel_api::Problem;
+use gavel_api::model::{Change, Replication};
+use gavel_replication::ControlRequest;
 use std::time::{Duration, Instant};
 
 /// A change of the members counts as lost in a failover if no status has shown it for this long.
@@ -20,16 +21,16 @@ const POLL_MAX: Duration = Duration::from_millis(10);
 
 /// How a wait has ended.
 #[derive(Debug)]
-pub struct Effect {
+pub(super) struct Effect {
     /// The last status that was seen.
-    pub status: Status,
+    pub(super) status: Replication,
     /// `Ok` if the change is in force.
-    pub result: Result<(), Unfinished>,
+    pub(super) result: Result<(), Unfinished>,
 }
 
 /// Why a change is not in force.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Unfinished {
+pub(super) enum Unfinished {
     /// The time is up, and the change may still take effect.
     Late,
     /// The change will not take effect, for this reason.
@@ -47,14 +48,40 @@ impl std::fmt::Display for Unfinished {
     }
 }
 
-impl std::error::Error for Unfinished {}
+/// Polls `status` until it shows a change of the members that a node has accepted, or until
+/// `timeout`. Returns the last status, and whether the change is complete.
+///
+/// # Errors
+/// If the change was lost, or is none of the members.
+pub fn await_members(
+    change: &Change,
+    before: &Replication,
+    timeout: Duration,
+    status: &dyn Fn() -> Option<Replication>,
+) -> Result<(Replication, bool), Problem> {
+    let change = member_changes::parse(change)?;
+    let request = ControlRequest::Members(change);
+    let Effect { status, result } = await_effect((request, before), timeout, status, &|| ());
+    match result {
+        Ok(()) => Ok((status, true)),
+        Err(Unfinished::Lost(why)) => Err(Problem::conflict("removed", why)),
+        Err(Unfinished::Late)
+            if timeout.is_zero() || member_changes::has_begun(&change, &status) =>
+        {
+            Ok((status, false))
+        }
+        Err(Unfinished::Late) => Err(Problem::unconfirmed(
+            "the change was accepted and is not in the list of members: run the command again at \
+             the primary",
+        )),
+    }
+}
 
 /// How long a request is waited for, unless the operator says otherwise.
-#[must_use]
-pub fn usual_timeout(request: Request) -> Duration {
+pub(super) fn usual_timeout(request: ControlRequest) -> Duration {
     Duration::from_secs(match request {
-        Request::Members(_) => 3_600,
-        Request::Verify | Request::UpgradeRules => 30,
+        ControlRequest::Members(_) => 3_600,
+        ControlRequest::Verify | ControlRequest::UpgradeRules => 30,
         _ => 10,
     })
 }
@@ -62,10 +89,10 @@ pub fn usual_timeout(request: Request) -> Duration {
 /// Polls `status` until it shows the request's effect. `before` is the status from before the
 /// request. `repeat` sends it again; it is called only for handovers and verification, which a
 /// member that restarts may miss.
-pub fn await_effect(
-    (request, before): (Request, &Status),
+pub(super) fn await_effect(
+    (request, before): (ControlRequest, &Replication),
     timeout: Duration,
-    status: &dyn Fn() -> Option<Status>,
+    status: &dyn Fn() -> Option<Replication>,
     repeat: &dyn Fn(),
 ) -> Effect {
     let mut watch = Watch { request, before, had_begun: false, logged: None };
@@ -86,7 +113,7 @@ pub fn await_effect(
         }
         std::thread::park_timeout((POLL_MIN + waited / 16).min(POLL_MAX));
     };
-    if request == Request::Verify {
+    if request == ControlRequest::Verify {
         // Report agreement only if the members' digests were compared after the request.
         now.verification.agree &= watch.is_new_round(&now);
     }
@@ -94,8 +121,8 @@ pub fn await_effect(
 }
 
 struct Watch<'a> {
-    request: Request,
-    before: &'a Status,
+    request: ControlRequest,
+    before: &'a Replication,
     /// True once a status has shown that the requested change of members has begun.
     had_begun: bool,
     /// The end of the log when a status first showed the new matching rules.
@@ -104,22 +131,22 @@ struct Watch<'a> {
 
 impl Watch<'_> {
     /// The result, or `None` while the change is under way.
-    fn judge(&mut self, now: &Status, waited: Duration) -> Option<Result<(), Unfinished>> {
+    fn judge(&mut self, now: &Replication, waited: Duration) -> Option<Result<(), Unfinished>> {
         let before = self.before;
         let lost = |why: String| Some(Err(Unfinished::Lost(why)));
         let is_in_force = match self.request {
-            Request::Transfer(to) => {
+            ControlRequest::Transfer(to) => {
                 let leader = now.leader.filter(|_| now.term > before.term)?;
-                if leader == before.node || to.is_some_and(|to| to != leader) {
+                if leader == before.node || to.is_some_and(|to| to.0 != leader) {
                     return lost(format!("the handover failed: node {leader} was elected instead"));
                 }
                 true
             }
-            Request::Promote => now.serves,
-            Request::Maintenance(_) => now.leader.is_some_and(|leader| leader != now.node),
-            Request::Rule { durable, held } => {
-                let is_committed = (before.ack_since + 1..=now.commit).contains(&now.ack_since);
-                let rule = CopyRule::from(SetAck { durable, held, reserved: [0; 6] });
+            ControlRequest::Promote => now.primary,
+            ControlRequest::Maintenance(_) => now.leader.is_some_and(|leader| leader != now.node),
+            ControlRequest::Rule(rule) => {
+                let is_committed =
+                    (before.ack_since + 1..=now.commit_index).contains(&now.ack_since);
                 if is_committed && now.ack != rule.to_string() {
                     let ack = &now.ack;
                     return lost(format!(
@@ -128,56 +155,58 @@ impl Watch<'_> {
                 }
                 is_committed
             }
-            Request::Members(change) => {
-                let has_begun = change.has_begun(&now.members);
+            ControlRequest::Members(change) => {
+                let has_begun = member_changes::has_begun(&change, now);
                 if !has_begun && (self.had_begun || waited > LOST_AFTER) {
                     let why = "the change was taken back, or lost with its primary: send it again";
                     return lost(why.into());
                 }
                 self.had_begun |= has_begun;
-                change.is_done(&now.members)
+                member_changes::is_done(&change, now)
             }
-            Request::Verify => {
+            ControlRequest::Verify => {
                 let is_scrubbed = now.verification.scrubbing.is_empty() || waited > SCRUB_WAIT;
                 let differs = now.verification.mismatches > before.verification.mismatches;
                 differs || (is_scrubbed && !self.may_be_lost(now))
             }
-            Request::UpgradeRules => {
+            ControlRequest::UpgradeRules => {
                 now.matching_rules >= before.matching_rules_max
-                    && now.commit >= *self.logged.get_or_insert(now.last)
+                    && now.commit_index >= *self.logged.get_or_insert(now.last_index)
             }
-            Request::Status | Request::HealthIssues | Request::CheckMembers(_) => true,
+            _ => true,
         };
         is_in_force.then_some(Ok(()))
     }
 
-    fn may_be_lost(&self, now: &Status) -> bool {
+    fn may_be_lost(&self, now: &Replication) -> bool {
         match self.request {
-            Request::Transfer(_) | Request::Promote | Request::Maintenance(_) => true,
-            Request::Verify => !self.is_new_round(now) || !now.verification.missing.is_empty(),
+            ControlRequest::Transfer(_)
+            | ControlRequest::Promote
+            | ControlRequest::Maintenance(_) => true,
+            ControlRequest::Verify => {
+                !self.is_new_round(now) || !now.verification.missing.is_empty()
+            }
             _ => false,
         }
     }
 
-    fn is_new_round(&self, now: &Status) -> bool {
-        now.verification.index > self.before.commit.max(self.before.verification.index)
+    fn is_new_round(&self, now: &Replication) -> bool {
+        now.verification.index > self.before.commit_index.max(self.before.verification.index)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use gavel_types::NodeId;
 
-    fn status(term: u64, leader: Option<u8>, (ack, ack_since, commit): (&str, u64, u64)) -> Status {
-        let status = serde_json::json!({
-            "node": 1, "role": "", "term": term, "leader": leader, "ack": ack,
-            "ack_since": ack_since, "last": commit, "durable": commit, "commit": commit,
-            "serves": false, "writes": true, "unsure": false, "peers": [],
-        });
-        serde_json::from_value(status).unwrap()
+    fn status(term: u64, leader: Option<u8>, rule: (&str, u64, u64)) -> Replication {
+        let (ack, ack_since, commit_index) = rule;
+        let ack = ack.into();
+        Replication { node: 1, term, leader, ack, ack_since, commit_index, ..Default::default() }
     }
 
-    fn result(request: Request, now: &Status) -> Result<(), String> {
+    fn result(request: ControlRequest, now: &Replication) -> Result<(), String> {
         let before = status(4, Some(1), ("quorum", 0, 9));
         let effect =
             await_effect((request, &before), Duration::ZERO, &|| Some(now.clone()), &|| ());
@@ -187,18 +216,18 @@ mod tests {
     #[test]
     fn a_transfer_is_done_only_when_the_named_node_leads() {
         let led_by = |term, leader| status(term, leader, ("quorum", 0, 9));
-        let to_2 = |now| result(Request::Transfer(Some(2)), &now);
+        let to_2 = |now| result(ControlRequest::Transfer(Some(NodeId(2))), &now);
         assert_eq!(to_2(led_by(5, Some(2))), Ok(()));
         assert!(to_2(led_by(4, Some(1))).unwrap_err().contains("not in force yet"));
         assert!(to_2(led_by(5, None)).unwrap_err().contains("not in force yet"));
         assert!(to_2(led_by(5, Some(3))).unwrap_err().contains("node 3 was elected instead"));
-        assert!(result(Request::Transfer(None), &led_by(6, Some(1))).is_err());
+        assert!(result(ControlRequest::Transfer(None), &led_by(6, Some(1))).is_err());
     }
 
     #[test]
     fn a_rule_is_done_only_when_its_record_is_committed() {
-        let SetAck { durable, held, .. } = "local".parse::<CopyRule>().unwrap().into();
-        let local = |ack| result(Request::Rule { durable, held }, &status(4, Some(1), ack));
+        let request = ControlRequest::Rule("local".parse().unwrap());
+        let local = |ack| result(request, &status(4, Some(1), ack));
         assert_eq!(local(("local", 10, 10)), Ok(()));
         assert!(local(("local", 10, 9)).unwrap_err().contains("not in force yet"));
         assert!(local(("held", 11, 11)).unwrap_err().contains("the rule in force is held"));

@@ -7,7 +7,7 @@ use gavel_types::NodeId;
 /// The suffix of every refusal whose cause is temporary.
 pub const TRY_AGAIN: &str = "try again";
 
-pub(crate) fn not_leader(leader: Option<NodeId>) -> String {
+fn not_leader(leader: Option<NodeId>) -> String {
     match leader {
         Some(leader) => format!("this node does not lead: node {} does, ask there", leader.0),
         None => {

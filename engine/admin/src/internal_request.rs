@@ -10,22 +10,17 @@ use gavel_api::Problem;
 use gavel_api::model::Applied;
 use std::sync::Arc;
 
-/// A change from a local caller. The channel that it came by has already authorised the caller; the
-/// control socket does so by its file mode.
-pub struct LocalRequest {
-    /// The name of the channel that the request came by, audited as both actor and source.
+/// A change that another service of the node passes on. That service has authorised the caller.
+pub struct InternalRequest {
+    /// The name of the service, audited as both actor and source.
     pub source: &'static str,
     /// Method and path of a route that makes a change.
     pub route: &'static str,
     /// The JSON body, as it would be sent to `route` over HTTP.
     pub body: serde_json::Value,
-    /// Only check the change.
-    pub dry_run: bool,
-    /// Free text for the audit trail.
-    pub reason: Option<String>,
 }
 
-impl LocalRequest {
+impl InternalRequest {
     /// Starts the change with `begin`. Returns its expected result without waiting for its effect.
     ///
     /// # Errors
@@ -40,14 +35,12 @@ impl LocalRequest {
         else {
             panic!("{} is not the route of a change", self.route);
         };
-        let mut query = vec![("dry_run".into(), self.dry_run.to_string())];
-        query.extend(self.reason.map(|reason| ("reason".into(), reason)));
         let call = Call {
             request: self.route.into(),
             user: Some(User::new(self.source, Role::Operator, None)),
             source: self.source.into(),
             parameter: String::new(),
-            query,
+            query: Vec::new(),
             headers: axum::http::HeaderMap::new(),
             body: self.body.to_string().into(),
             received: std::time::Instant::now(),
