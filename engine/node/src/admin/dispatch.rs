@@ -38,18 +38,18 @@ impl Service {
         self.forget_dry_runs();
         if self.wants_snapshot.swap(false, Relaxed) {
             handles.snapshot_asked.add(1);
-            self.reference_handle.wake_shadow();
+            self.reader.wake_shadow();
         }
     }
 }
 
 impl MatchingNode for Service {
     fn catch_up(&self) -> Result<(), Problem> {
-        self.reference_handle.catch_up(Consistency::Linearizable)
+        self.reader.catch_up(Consistency::Linearizable)
     }
 
     fn venue(&self, tables: Tables) -> Result<Venue, Problem> {
-        self.reference_handle.read_tables(match tables {
+        self.reader.read_tables(match tables {
             Tables::All => Selection::All,
             Tables::Limits => Selection::Limits,
             Tables::Ledger => Selection::Ledger,
@@ -94,23 +94,23 @@ impl MatchingNode for Service {
     }
 
     fn venue_file(&self, how: Consistency) -> Result<VenueFile, Problem> {
-        Ok(gavel_venue::show(&*self.reference_handle.read_reference_data(how)?))
+        Ok(gavel_venue::show(&*self.reader.committed_reference_data(how)?))
     }
 
     fn calendars(&self, how: Consistency) -> Result<Calendars, Problem> {
         Ok(gavel_venue::calendars(
-            &*self.reference_handle.read_reference_data(how)?,
+            &*self.reader.committed_reference_data(how)?,
             self.clock.now().utc,
         ))
     }
 
     fn firms(&self, how: Consistency) -> Result<Firms, Problem> {
-        Ok(gavel_venue::firms(&*self.reference_handle.read_reference_data(how)?))
+        Ok(gavel_venue::firms(&*self.reader.committed_reference_data(how)?))
     }
 
     fn keys(&self, how: Consistency) -> Result<Keys, Problem> {
-        let keys = gavel_venue::keys(&*self.reference_handle.read_reference_data(how)?);
-        let fingerprint = self.reference_handle.start.identity.fingerprint();
+        let keys = gavel_venue::keys(&*self.reader.committed_reference_data(how)?);
+        let fingerprint = self.reader.start.identity.fingerprint();
         Ok(Keys { fingerprint: fingerprint.map(|it| it.to_string()), ..keys })
     }
 
@@ -177,7 +177,7 @@ impl Node for Service {
     }
 
     fn status(&self) -> Status {
-        self.reference_handle.refresh_tables();
+        self.reader.refresh_tables();
         let mut status = self.examine();
         self.describe_host(&mut status.host);
         status
@@ -196,14 +196,13 @@ impl Node for Service {
     }
 
     fn history_proof(&self) -> Option<String> {
-        let replicator =
-            self.reference_handle.replicator.as_ref().filter(|_| !self.is_rehearsal)?;
+        let replicator = self.reader.replicator.as_ref().filter(|_| !self.is_rehearsal)?;
         let generation = replicator.history.replacing_generation()?;
-        self.reference_handle.has_been_in_use().then_some(peers()?.prove_history(generation))
+        self.reader.has_been_in_use().then_some(peers()?.prove_history(generation))
     }
 
     fn take_history_proof(&self, proof: &str) {
-        if let Some(replicator) = &self.reference_handle.replicator
+        if let Some(replicator) = &self.reader.replicator
             && let Some(generation) = peers().and_then(|it| it.proven_history(proof))
         {
             replicator.history.note_proven(generation);
@@ -235,10 +234,9 @@ impl Node for Service {
             return Err(Problem::conflict("stopping", "The node is shutting down."));
         }
         if !dry_run {
-            lock(&self.stops).note(change, &self.reference_handle.in_force(), caller.received());
+            lock(&self.stops).note(change, &self.reader.cached_venue(), caller.received());
         }
-        let once =
-            |make: &dyn Fn() -> _| self.reference_handle.once((change, caller.note("")), make);
+        let once = |make: &dyn Fn() -> _| self.writer.once((change, caller.note("")), make);
         let control = |action, scope| once(&|| self.control(action, scope, caller, dry_run));
         let applied = match change {
             Change::StopOrders(scope) => control(OperatorAction::Stop, scope),
@@ -263,7 +261,7 @@ impl Node for Service {
             | Change::Upgrade
             | Change::Verify(_) => return self.cluster.begin(change, dry_run),
             Change::Move(step) => self.move_symbol(step, caller, dry_run),
-            Change::FeedSession => once(&|| self.reference_handle.next_feed_session(dry_run)),
+            Change::FeedSession => once(&|| self.writer.next_feed_session(dry_run)),
             Change::Snapshot => self.take_snapshot(dry_run),
             Change::Backup => self.back_up(dry_run),
             Change::Reload => {
@@ -280,7 +278,7 @@ impl Node for Service {
             }
         };
         if !dry_run {
-            self.reference_handle.note_change();
+            self.reader.note_change();
         }
         applied.map(Progress::from)
     }

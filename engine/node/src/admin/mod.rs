@@ -51,8 +51,8 @@ pub(crate) fn start(
         crate::cluster::peer_network_maintenance::announce_admin_url(url);
     }
     let node = (Arc::clone(examiner), replicator.clone());
-    let reference_handle = crate::venue::start(node, handles, ends, found, url)?;
-    let service = Arc::new(Service::new(&cluster, reference_handle, handles));
+    let writer = crate::venue::start(node, handles, ends, found, url)?;
+    let service = Arc::new(Service::new(&cluster, writer, handles));
     if listener.is_some() || replicator.is_some() {
         cluster.resume_maintenance();
         let socket = listen::open_socket(&examiner.start.settings.data_dir);

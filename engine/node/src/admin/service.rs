@@ -8,7 +8,7 @@ use super::export_caches::{EndedUnits, Lookups};
 use crate::observe::symbol_move_export::Pages;
 use crate::observe::{Examiner, host_metrics};
 use crate::start::Start;
-use crate::venue::ReferenceDataHandle;
+use crate::venue::{StateReader, VenueWriter};
 use gavel_admin::health_rules;
 use gavel_api::model::{Host, Status};
 use gavel_api::{lock, unix_seconds};
@@ -36,7 +36,8 @@ pub(crate) struct Service {
     /// The node runs on a restored copy that is not the venue.
     pub(super) is_rehearsal: bool,
     pub(super) examiner: Arc<Examiner>,
-    pub(crate) reference_handle: Arc<ReferenceDataHandle>,
+    pub(crate) reader: Arc<StateReader>,
+    pub(crate) writer: Arc<VenueWriter>,
     pub(super) cluster: Arc<Cluster>,
     pub(super) clock: SystemClock,
     /// Held by an emergency control that is planned without the shadow, from its plan to its
@@ -65,11 +66,7 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    pub(super) fn new(
-        cluster: &Arc<Cluster>,
-        reference_handle: Arc<ReferenceDataHandle>,
-        handles: &Handles,
-    ) -> Self {
+    pub(super) fn new(cluster: &Arc<Cluster>, writer: Arc<VenueWriter>, handles: &Handles) -> Self {
         let examiner = Arc::clone(&cluster.examiner);
         let start = &cluster.examiner.start;
         let clock = examiner.monitor().readers.clock.clone();
@@ -77,7 +74,8 @@ impl Service {
             start: start.clone(),
             is_rehearsal: start.settings.data_dir.join(REHEARSAL).exists(),
             examiner,
-            reference_handle,
+            reader: Arc::clone(&writer.reader),
+            writer,
             cluster: Arc::clone(cluster),
             clock,
             stopping: Mutex::default(),

@@ -8,7 +8,7 @@
 //! folder may hang.
 
 use crate::events::event;
-use crate::venue::ReferenceDataHandle;
+use crate::venue::StateReader;
 use anyhow::{Result, anyhow, ensure};
 use gavel_book::Book;
 use gavel_contract::Plan;
@@ -33,13 +33,13 @@ pub(super) struct AfterRollback {
 
 impl AfterRollback {
     /// Makes one attempt. False if the archive's trouble has another cause than a rollback.
-    pub(super) fn fit(&mut self, state: &ReferenceDataHandle) -> Result<bool> {
+    pub(super) fn fit(&mut self, state: &StateReader) -> Result<bool> {
         let stands: &Stands<'_> = &|record| ask(state, move |it| it.holds_record(record));
         let is_fitted = StoredArchive::is_in(&self.folder) && self.fit_files(state, stands)?;
         Ok(StoredArchive::forget_undone_head(&self.folder, &self.data, stands)? || is_fitted)
     }
 
-    fn fit_files(&mut self, state: &ReferenceDataHandle, stands: &Stands<'_>) -> Result<bool> {
+    fn fit_files(&mut self, state: &StateReader, stands: &Stands<'_>) -> Result<bool> {
         let newest = StoredArchive::open(&self.folder)?.newest_head()?.header;
         if !self.is_of_older_history(&newest, state)? {
             return Ok(false);
@@ -85,7 +85,7 @@ impl AfterRollback {
         Ok(true)
     }
 
-    fn is_of_older_history(&self, newest: &Header, state: &ReferenceDataHandle) -> Result<bool> {
+    fn is_of_older_history(&self, newest: &Header, state: &StateReader) -> Result<bool> {
         let archived = newest.last.term;
         let is_older = ask(state, move |it| {
             let own = it.term_runs().last().map(|run| run.term).unwrap_or_default();
@@ -101,7 +101,7 @@ impl AfterRollback {
         archive: &StoredArchive,
         newest: &Header,
         last_kept: Option<Stamp>,
-        state: &ReferenceDataHandle,
+        state: &StateReader,
     ) -> Result<bool> {
         let last = last_kept.unwrap_or_default();
         let audited = ask(state, move |it| {
@@ -131,8 +131,8 @@ fn stamp_at(archive: &StoredArchive, index: Index) -> Option<Stamp> {
 }
 
 fn ask<T: Send + 'static>(
-    state: &ReferenceDataHandle,
+    state: &StateReader,
     question: impl FnOnce(&Sessioned<Book>) -> T + Send + 'static,
 ) -> Result<T> {
-    state.ask(question).map_err(|problem| anyhow!(problem.detail))
+    state.committed(question).map_err(|problem| anyhow!(problem.detail))
 }

@@ -10,7 +10,7 @@ use crate::disk::concrete_node_types::Node;
 use crate::events::event;
 use crate::exit::{Failure, no_thread};
 use crate::observe::health_issues::Diagnosis;
-use crate::venue::{ReferenceDataHandle, archive_stop};
+use crate::venue::{StateReader, VenueWriter, archive_stop};
 use gavel_api::lock;
 use gavel_api::model::{Archive, ArchiveGap};
 use gavel_config::{ArchiveSettings, Settings};
@@ -82,7 +82,7 @@ struct FolderFacts {
 /// Reads the disk's free space, and fits a refused folder to the node's history.
 fn watch_folder(
     mut after_rollback: AfterRollback,
-    (state, refusals): (&ReferenceDataHandle, &Receiver<()>),
+    (state, refusals): (&StateReader, &Receiver<()>),
     facts: &Mutex<FolderFacts>,
 ) -> ! {
     loop {
@@ -163,11 +163,11 @@ impl Archiving {
     }
 
     /// Starts the threads that watch the archive's folder, and the log that waits for the archive.
-    pub(super) fn watch(&mut self, handle: &Arc<ReferenceDataHandle>) -> Result<(), Failure> {
+    pub(super) fn watch(&mut self, handle: &Arc<VenueWriter>) -> Result<(), Failure> {
         let Some((hold, after_rollback, refused)) = self.unwatched.take() else { return Ok(()) };
         archive_stop::start(Arc::clone(handle), hold, Arc::clone(&self.stops_orders))
             .map_err(no_thread)?;
-        let state = Arc::clone(handle);
+        let state = Arc::clone(&handle.reader);
         let facts = Arc::clone(&self.folder);
         let run = move || watch_folder(after_rollback, (&state, &refused), &facts);
         let thread = std::thread::Builder::new().name("gavel-arch-disk".into());

@@ -187,7 +187,7 @@ fn run(
     let service =
         admin::start(node, listener, &mut handles, (asker, keys), found).map_err(no_thread)?;
     servers.map_or(Ok(()), |servers| serve_feed(servers, &service))?;
-    archive.iter_mut().try_for_each(|archive| archive.watch(&service.reference_handle))?;
+    archive.iter_mut().try_for_each(|archive| archive.watch(&service.writer))?;
     let handles = &mut handles;
     let reload = &|| reload::run(start, &service);
     let serving = Serving {
@@ -228,8 +228,8 @@ fn write_trace((trace, path): (Trace, &std::path::Path)) -> Result<(), Failure> 
 /// Starts the feed's recovery servers, which take their snapshots from the shadow.
 fn serve_feed(servers: feed::Servers, service: &Arc<admin::Service>) -> Result<(), Failure> {
     let service = Arc::clone(service);
-    let reads = service.reference_handle.replicator.as_ref().map(|it| it.reads.clone());
-    let snapshot = move |channel| service.reference_handle.feed_snapshot(channel);
+    let reads = service.reader.replicator.as_ref().map(|it| it.reads.clone());
+    let snapshot = move |channel| service.writer.feed_snapshot(channel);
     servers.start(&reads.unwrap_or_default(), snapshot).map_err(no_thread)
 }
 

@@ -11,7 +11,7 @@
 
 use super::commit_change::refusal;
 use super::shadow_queries::SHADOW_WAIT;
-use super::{ReferenceDataHandle, audit_trail};
+use super::{VenueWriter, audit_trail};
 use crate::cluster::peer_rpc::{self, LONG_PATIENCE, Others};
 use crate::observe::Examiner;
 use crate::observe::table_rows::Selection;
@@ -36,7 +36,7 @@ const REQUEST: &str = "archive";
 const STOPPED: &str = "Order entry is stopped for the venue";
 
 struct ArchiveStop {
-    handle: Arc<ReferenceDataHandle>,
+    handle: Arc<VenueWriter>,
     hold: HoldHandles,
     /// For the status: orders are refused, because no member can archive.
     stops_orders: Arc<AtomicBool>,
@@ -46,11 +46,11 @@ struct ArchiveStop {
 
 /// Answers the other members, and starts a thread that runs until the process ends.
 pub(crate) fn start(
-    handle: Arc<ReferenceDataHandle>,
+    handle: Arc<VenueWriter>,
     hold: HoldHandles,
     stops_orders: Arc<AtomicBool>,
 ) -> std::io::Result<()> {
-    answer_peers(Arc::clone(&handle.examiner), hold.is_exceeded.clone());
+    answer_peers(Arc::clone(&handle.reader.examiner), hold.is_exceeded.clone());
     let mut own = ArchiveStop { handle, hold, stops_orders, settled: None };
     let run = move || {
         loop {
@@ -105,7 +105,7 @@ impl Progress {
 
 impl ArchiveStop {
     fn round(&mut self) {
-        let facts = self.handle.examiner.diagnosis.facts();
+        let facts = self.handle.reader.examiner.diagnosis.facts();
         let Some(archive) = facts.archive.filter(|_| !facts.is_stopping) else { return };
         let is_exceeded = self.hold.is_exceeded.is_set();
         let mut any_works = Progress::of(&archive, is_exceeded).works;
@@ -124,7 +124,7 @@ impl ArchiveStop {
             (false, true) => Some(OperatorAction::Stop),
             (false, false) => None,
         };
-        let steers = self.handle.is_primary() && self.handle.has_reference_data();
+        let steers = self.handle.reader.is_primary() && self.handle.reader.has_reference_data();
         let action = action.filter(|_| steers);
         match action {
             // After a failure, the next round tries again.
@@ -137,7 +137,7 @@ impl ArchiveStop {
 
     /// The progress of the other members that answer.
     fn others(&self) -> Vec<Progress> {
-        let settings = &self.handle.start.settings;
+        let settings = &self.handle.reader.start.settings;
         let Some(cluster) = &settings.cluster else { return Vec::new() };
         let others = Others::of(&settings.data_dir, cluster, &settings.plan);
         let answers = others.iter().flat_map(|it| it.ask(TOPIC, &[], LONG_PATIENCE));
@@ -146,7 +146,7 @@ impl ArchiveStop {
 
     /// True if a stop of this module's is in force.
     fn has_stopped(&self) -> bool {
-        self.handle.examiner.look_up(Selection::Venue).is_ok_and(|it| it.stopped)
+        self.handle.reader.examiner.look_up(Selection::Venue).is_ok_and(|it| it.stopped)
             && self.is_own_stop().unwrap_or(false)
     }
 
@@ -155,11 +155,11 @@ impl ArchiveStop {
         let handle = &self.handle;
         let last = handle.last_change();
         // The shadow, which has the audit trail, shows only what is committed.
-        let is_committed = last.is_none_or(|it| it.index <= handle.commit.read().index);
+        let is_committed = last.is_none_or(|it| it.index <= handle.reader.commit.read().index);
         if self.settled == Some((action, last)) || !is_committed {
             return Ok(());
         }
-        let is_stopped = handle.examiner.look_up(Selection::Venue)?.stopped;
+        let is_stopped = handle.reader.examiner.look_up(Selection::Venue)?.stopped;
         let summary = if action == OperatorAction::Stop {
             let why = "because no member can archive the log; cancels still work.";
             (!is_stopped).then(|| format!("{STOPPED}, {why}"))
@@ -171,16 +171,16 @@ impl ArchiveStop {
             self.settled = Some((action, last));
             return Ok(());
         };
-        let user = audit_trail::node_name(handle.replication().node);
+        let user = audit_trail::node_name(handle.reader.replication().node);
         let note = Note { user, request: REQUEST.into(), summary, ..Note::default() };
         let mut draft = Draft::default();
         draft.control((KillScope::Venue, 0), action, RiskLimits::default());
         let receipt = handle.commit_after(last, &draft, &note)?;
-        receipt.outcome.map_err(|why| refusal(why, &handle.in_force()))
+        receipt.outcome.map_err(|why| refusal(why, &handle.reader.cached_venue()))
     }
 
     fn is_own_stop(&self) -> Result<bool, Problem> {
-        self.handle.ask_within(SHADOW_WAIT, |machine, _| {
+        self.handle.reader.committed_within(SHADOW_WAIT, |machine, _| {
             let notes = machine.reference_data().audit(0).filter_map(|entry| match entry.cause {
                 AuditCause::Change(bytes) => serde_json::from_slice::<Note>(&bytes).ok(),
                 _ => None,

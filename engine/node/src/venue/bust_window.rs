@@ -1,8 +1,8 @@
 //! Takes the busts of trades that can no longer be busted out of the reference data.
 
 use super::audit_trail::node_name;
-use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_queries::SHADOW_WAIT;
+use super::writer::VenueWriter;
 use gavel_api::Problem;
 use gavel_api::model::Note;
 use gavel_book::Book;
@@ -13,19 +13,20 @@ use gavel_types::limits::REFERENCE_DATA_ROWS_MAX;
 use gavel_types::{Nanos, Table, TrdMatchId};
 use gavel_venue::BustDays;
 
-impl ReferenceDataHandle {
+impl VenueWriter {
     /// Removes the entries of earlier days' busts, if the reference data is half full.
     pub(super) fn forget_busts(&self, may_log: bool) -> Result<(), Problem> {
-        if !may_log || self.in_force().rows < REFERENCE_DATA_ROWS_MAX / 2 {
+        if !may_log || self.reader.cached_venue().rows < REFERENCE_DATA_ROWS_MAX / 2 {
             return Ok(());
         }
-        let now = self.clock.now().utc;
+        let now = self.reader.clock.now().utc;
         // Ignore a timeout: a health rule reports a slow shadow, and this is called again later.
-        let ended =
-            self.ask_within(SHADOW_WAIT, move |machine, _| without_earlier_days(machine, now));
+        let ended = self
+            .reader
+            .committed_within(SHADOW_WAIT, move |machine, _| without_earlier_days(machine, now));
         let Some(draft) = ended.ok().filter(|it| !it.steps().is_empty()) else { return Ok(()) };
         let note = Note {
-            user: node_name(self.monitor().replication(&self.start).node),
+            user: node_name(self.reader.monitor().replication(&self.reader.start).node),
             request: "busts".into(),
             summary: format!(
                 "Busts of earlier days that leave the reference data: {}.",

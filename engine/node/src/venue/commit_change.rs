@@ -6,7 +6,7 @@
 //! Limits: each wait, for room in the log or for the commit, lasts at most [`CHANGE_TIMEOUT`].
 
 use super::control_ring::ControlRing;
-use super::reference_data_handle::ReferenceDataHandle;
+use super::writer::VenueWriter;
 use crate::observe::api_conversions::old_rules;
 use crate::observe::executor_queries::Query;
 use crate::observe::hot_thread_counters::ExecutorSample;
@@ -16,7 +16,7 @@ use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::reference_data::{ChangeReceipt, ChangeRefusal, Draft};
 use gavel_types::limits::{CHANGE_STEPS_MAX, NOTE_BYTES_MAX, REFERENCE_DATA_ROWS_MAX};
-use gavel_types::{Command, RulesVersion, Stamp, SteeringResult, SymbolId, VenueStep};
+use gavel_types::{Command, Stamp, SteeringResult, SymbolId, VenueStep};
 use gavel_venue::VenueState;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
@@ -32,36 +32,21 @@ const FINISH_ALONE: Duration = Duration::from_millis(200);
 pub(crate) const UNFINISHED: &str = " It is committed, and may not be finished: earlier orders can still \
     trade, unless they are being cancelled or their instrument is halted.";
 
-impl ReferenceDataHandle {
-    /// True if the matching rules in force have the reference data.
-    pub(crate) fn has_reference_data(&self) -> bool {
-        self.monitor().readers.executor.last.counts.has_reference_data
-    }
-
-    /// The matching rules in force; 0 until the log names them.
-    pub(crate) fn rules(&self) -> RulesVersion {
-        self.monitor().readers.executor.last.counts.rules
-    }
-
-    /// True if the matching rules in force are new enough for every kind of change.
-    pub(crate) fn has_supported_rules(&self) -> bool {
-        self.has_reference_data() && self.rules() >= RulesVersion::OLDEST_SUPPORTED
-    }
-
+impl VenueWriter {
     /// Refuses unless this node is the primary, under supported matching rules.
     pub(crate) fn require_supported_rules(&self) -> Result<(), Problem> {
         // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
-        if !self.is_primary() || !self.has_supported_rules() {
+        if !self.reader.is_primary() || !self.reader.has_supported_rules() {
             self.require_primary()?;
         }
-        if self.has_supported_rules() { Ok(()) } else { Err(old_rules()) }
+        if self.reader.has_supported_rules() { Ok(()) } else { Err(old_rules()) }
     }
 
     /// Refuses unless this node is the primary, under matching rules that have the reference data.
     /// That suffices for stops, kill switches and mass cancels, which cannot wait for an upgrade.
     pub(crate) fn require_reference_data(&self) -> Result<(), Problem> {
         self.require_primary()?;
-        if self.has_reference_data() { Ok(()) } else { Err(old_rules()) }
+        if self.reader.has_reference_data() { Ok(()) } else { Err(old_rules()) }
     }
 
     /// Logs the draft, and waits until it is applied and committed. The receipt says whether the
@@ -81,9 +66,9 @@ impl ReferenceDataHandle {
             );
             return Err(Problem::new(413, "too_large", detail));
         }
-        let ended_units = self.in_force().units_ended_by(draft);
+        let ended_units = self.reader.cached_venue().units_ended_by(draft);
         let mut ring = lock(&self.commands);
-        let request_id = self.clock.now().utc.0;
+        let request_id = self.reader.clock.now().utc.0;
         let author = author(note);
         let note = encode(&Note { ended_units, ..note.clone() });
         let commands = draft.commands_by(author, request_id, revision, &note);
@@ -95,7 +80,7 @@ impl ReferenceDataHandle {
 
     /// The record of the last change that this process has applied.
     pub(super) fn last_change(&self) -> Option<Stamp> {
-        self.monitor().readers.executor.last.counts.change.map(|it| it.stamp)
+        self.reader.monitor().readers.executor.last.counts.change.map(|it| it.stamp)
     }
 
     /// Logs a short draft, unless any change has followed `last`. A revision would not do: an
@@ -109,9 +94,9 @@ impl ReferenceDataHandle {
         self.require_reference_data()?;
         let mut ring = lock(&self.commands);
         if self.last_change() != last {
-            return Err(refusal(ChangeRefusal::Outdated, &self.in_force()));
+            return Err(refusal(ChangeRefusal::Outdated, &self.reader.cached_venue()));
         }
-        let request_id = self.clock.now().utc.0;
+        let request_id = self.reader.clock.now().utc.0;
         let encoded = encode(note);
         let commands = draft.commands_by(author(note), request_id, None, &encoded);
         self.log(&mut ring, commands, |sample| {
@@ -127,14 +112,14 @@ impl ReferenceDataHandle {
     pub(crate) fn pre_cancel(&self, draft: &Draft, note: &Note) -> Result<ChangeReceipt, Problem> {
         self.require_reference_data()?;
         let mut ring = lock(&self.commands);
-        let request_id = self.clock.now().utc.0;
+        let request_id = self.reader.clock.now().utc.0;
         push(&mut ring, draft.commands_by(author(note), request_id, None, &encode(note)))?;
         let receipt = wait_closely(CHANGE_TIMEOUT, || {
-            let last = self.query(Query::Change, Consistency::Stale).ok()?.change;
+            let last = self.reader.executed(Query::Change, Consistency::Stale).ok()?.change;
             last.filter(|it| it.request_id == request_id)
         });
         drop(ring);
-        self.query(Query::Position, Consistency::Linearizable)?;
+        self.reader.executed(Query::Position, Consistency::Linearizable)?;
         receipt.ok_or_else(not_committed)
     }
 
@@ -150,16 +135,17 @@ impl ReferenceDataHandle {
         commands: impl IntoIterator<Item = Command>,
         receipt_in: impl Fn(&ExecutorSample) -> Option<(Stamp, R)>,
     ) -> Result<R, Problem> {
-        let term = self.monitor().replication(&self.start).term;
+        let term = self.reader.monitor().replication(&self.reader.start).term;
         push(ring, commands)?;
         let committed = wait_closely(CHANGE_TIMEOUT, || {
-            let monitor = self.monitor();
-            let view = monitor.replication(&self.start);
+            let monitor = self.reader.monitor();
+            let view = monitor.replication(&self.reader.start);
             if view.cluster.is_some() && view.term != term {
                 return Some(None);
             }
             let (stamp, receipt) = receipt_in(&monitor.readers.executor.last.counts)?;
-            let is_committed = stamp.term.0 == view.term && self.commit.read().index >= stamp.index;
+            let is_committed =
+                stamp.term.0 == view.term && self.reader.commit.read().index >= stamp.index;
             is_committed.then_some(Some(receipt))
         });
         committed.flatten().ok_or_else(not_committed)
@@ -174,7 +160,7 @@ impl ReferenceDataHandle {
         orders: u64,
         note: &Note,
     ) -> Result<(), Problem> {
-        let counting = self.in_force().counting(draft, orders);
+        let counting = self.reader.cached_venue().counting(draft, orders);
         if !counting.steps().is_empty() {
             let summary = "Resting orders are counted, ahead of a first limit.".into();
             let note = Note { summary, changes: Vec::new(), idempotency: None, ..note.clone() };
@@ -193,7 +179,7 @@ impl ReferenceDataHandle {
 
     fn finish_within(&self, timeout: Duration, receipt: ChangeReceipt) -> ChangeReceipt {
         let newer = || {
-            let newest = self.monitor().readers.executor.last.counts.change;
+            let newest = self.reader.monitor().readers.executor.last.counts.change;
             match newest.filter(|it| it.stamp == receipt.stamp && !receipt.is_finished) {
                 Some(own) => own.is_finished.then_some(own),
                 None => Some(receipt),

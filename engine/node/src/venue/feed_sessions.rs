@@ -6,7 +6,7 @@
 //! Not here: the change of the day once the log has the zone. The machine makes it at any record.
 
 use super::commit_change::not_committed;
-use super::reference_data_handle::ReferenceDataHandle;
+use super::writer::VenueWriter;
 use crate::feed::Snapshot;
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait};
 use gavel_api::model::{Applied, Consistency, HealthIssue, Severity};
@@ -19,22 +19,22 @@ use gavel_types::{Command, Feature, FeedChannel, FeedCommand, FeedSession, FeedZ
 const CLOCK_LAG_NS: u64 = 60_000_000_000;
 const HALF_DAY_NS: u64 = 12 * 3_600_000_000_000;
 
-impl ReferenceDataHandle {
+impl VenueWriter {
     /// The feed's session and message numbers, as the executor last published them.
     fn feed_status(&self) -> FeedStatus {
-        self.monitor().readers.executor.last.counts.feed
+        self.reader.monitor().readers.executor.last.counts.feed
     }
 
     /// The date at `at` in the feed's time zone, and its midnight; zeros if the feed is off.
     fn feed_day(&self, at: Nanos) -> Option<(u32, Nanos)> {
-        let feed = self.start.settings.feed.as_ref();
+        let feed = self.reader.start.settings.feed.as_ref();
         feed.map_or(Some((0, Nanos(0))), |feed| gavel_venue::feed_day(&feed.zone, at).ok())
     }
 
     /// The zone to log at `at`; `None` if the feed is off, or the rules in force take no zone.
     fn feed_zone(&self, at: Nanos) -> Option<FeedZone> {
-        let takes_zone = self.rules().has(Feature::CompleteMarketData);
-        let feed = self.start.settings.feed.as_ref().filter(|_| takes_zone)?;
+        let takes_zone = self.reader.rules().has(Feature::CompleteMarketData);
+        let feed = self.reader.start.settings.feed.as_ref().filter(|_| takes_zone)?;
         gavel_venue::feed_zone(&feed.zone, at).ok()
     }
 
@@ -42,7 +42,7 @@ impl ReferenceDataHandle {
     /// Returns true if nothing is due.
     pub(super) fn keep_feed(&self) -> bool {
         let FeedStatus { session, midnight, zone, ends_at, .. } = self.feed_status();
-        let now = self.clock.now().utc;
+        let now = self.reader.clock.now().utc;
         let own_zone = self.feed_zone(now).filter(|_| session != FeedSession::NONE);
         let mut days = [now, Nanos(now.0 + CLOCK_LAG_NS)].into_iter().map(|at| self.feed_day(at));
         let is_current = match own_zone {
@@ -57,9 +57,9 @@ impl ReferenceDataHandle {
             return true;
         }
         // Wait for the venue's founding, which names the instruments, unless that has failed.
-        let may_begin = self.in_force().settings.is_some()
-            || self.examiner.diagnosis.facts().venue_error.is_some();
-        if may_begin && self.is_primary() && self.has_reference_data() {
+        let may_begin = self.reader.cached_venue().settings.is_some()
+            || self.reader.examiner.diagnosis.facts().venue_error.is_some();
+        if may_begin && self.reader.is_primary() && self.reader.has_reference_data() {
             self.log_feed(session, own_zone.is_some());
         }
         false
@@ -69,7 +69,7 @@ impl ReferenceDataHandle {
     /// date. Without a logged zone, it runs until its day is over and this node's date is another.
     fn has_foreign_session(&self, now: Nanos) -> bool {
         let FeedStatus { session, midnight, zone, ends_at, .. } = self.feed_status();
-        if self.start.settings.feed.is_none() || session.day() == 0 {
+        if self.reader.start.settings.feed.is_none() || session.day() == 0 {
             return false;
         }
         if zone.is_known() {
@@ -90,14 +90,14 @@ impl ReferenceDataHandle {
                        and tz database give.";
         let action = "Give all members the same feed.zone and tzdata. The next session follows the \
                       primary's, and `gavel feed next-session` begins it now.";
-        self.has_foreign_session(self.clock.now().utc)
+        self.has_foreign_session(self.reader.clock.now().utc)
             .then(|| HealthIssue::new(Severity::Warning, "feed_zone_differs", summary, action))
     }
 
     /// Logs the zone, unless the log is busy. Without `keeps_session`, the session `ends` ends and
     /// today's begins.
     fn log_feed(&self, ends: FeedSession, keeps_session: bool) {
-        let now = self.clock.now().utc;
+        let now = self.reader.clock.now().utc;
         let Some(day) = self.feed_day(now) else { return };
         let command = FeedCommand::new(ends, day, self.feed_zone(now).unwrap_or_default());
         let mut ring = lock(&self.commands);
@@ -109,7 +109,7 @@ impl ReferenceDataHandle {
     /// Ends the feed's session, and waits until the next one is committed.
     pub(crate) fn next_feed_session(&self, dry_run: bool) -> Result<Applied, Problem> {
         let off = || Problem::conflict("not_configured", "The feed is off. Set feed.enabled.");
-        let figures = self.examiner.feed.as_ref().ok_or_else(off)?;
+        let figures = self.reader.examiner.feed.as_ref().ok_or_else(off)?;
         self.require_reference_data()?;
         if dry_run {
             return Ok(Applied::new(true, "The feed's session ends, and the next one begins."));
@@ -130,15 +130,15 @@ impl ReferenceDataHandle {
     /// A channel's snapshot of the committed state; `None` without a session, or if this node's
     /// state may be out of date. The subscriber then asks another node.
     pub(crate) fn feed_snapshot(&self, channel: FeedChannel) -> Option<Snapshot> {
-        let view = self.monitor().replication(&self.start);
+        let view = self.reader.monitor().replication(&self.reader.start);
         let is_removed = view.member(view.node).is_some_and(|it| it.state == "removed");
         // The shadow reads the log from the disk, so it cannot follow while that is full.
-        let is_full = self.examiner.diagnosis.facts().intake_error.is_some();
+        let is_full = self.reader.examiner.diagnosis.facts().intake_error.is_some();
         // Confirming would fail only after seconds, which the subscriber needs for the other nodes.
         let is_stuck = !view.primary && (view.leader.is_none() || is_removed || is_full);
-        if is_stuck || self.catch_up(Consistency::Linearizable).is_err() {
+        if is_stuck || self.reader.catch_up(Consistency::Linearizable).is_err() {
             return None;
         }
-        self.ask(move |machine| Snapshot::of(machine, channel)).ok().flatten()
+        self.reader.committed(move |machine| Snapshot::of(machine, channel)).ok().flatten()
     }
 }

@@ -6,7 +6,7 @@
 //! Not here: what is asked, and of whom (gavel-pipeline); the connection (gavel-io).
 
 use super::history_from_archive::ArchivedHistory;
-use super::reference_data_handle::ReferenceDataHandle;
+use super::reader::StateReader;
 use super::shadow_query_server::Committed;
 use crate::cluster::{peer_network_maintenance, peer_rpc};
 use gavel_api::lock;
@@ -34,7 +34,7 @@ const RETRY: Duration = Duration::from_millis(500);
 const SHADOW_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Fetcher {
-    reference_handle: Arc<ReferenceDataHandle>,
+    reader: Arc<StateReader>,
     /// `None` until the stores are open.
     state: Option<HistoryState>,
     link: Option<(NodeId, CallLink)>,
@@ -42,15 +42,15 @@ struct Fetcher {
 }
 
 /// Starts the thread on the caller's CPUs, and begins to answer other members.
-pub(super) fn start(reference_handle: &Arc<ReferenceDataHandle>) -> io::Result<()> {
+pub(super) fn start(reader: &Arc<StateReader>) -> io::Result<()> {
     let fetcher = Fetcher {
-        reference_handle: Arc::clone(reference_handle),
+        reader: Arc::clone(reader),
         state: None,
         link: None,
         archived: ArchivedHistory::default(),
     };
     if peer_network_maintenance::peers().is_some() {
-        let giver = Arc::clone(reference_handle);
+        let giver = Arc::clone(reader);
         peer_rpc::answer(peer_rpc::HISTORY, move |request| {
             // A request names records by their indexes, which the newer history uses again.
             if giver.is_superseded() {
@@ -60,26 +60,26 @@ pub(super) fn start(reference_handle: &Arc<ReferenceDataHandle>) -> io::Result<(
         });
         // A member must not seem whole before its shadow has opened the stores. Without a snapshot
         // it can lack nothing, because the log regenerates everything.
-        if has_snapshot(reference_handle) {
+        if has_snapshot(reader) {
             let summary = "This node has yet to check whether it lacks stored reports or trades.";
             let action = "Wait. Until then, do not reseed or remove another member.";
             let issue = HealthIssue::new(Severity::Warning, "history_fetching", summary, action);
-            reference_handle.examiner.diagnosis.note(|facts| facts.of_history = vec![issue]);
+            reader.examiner.diagnosis.note(|facts| facts.of_history = vec![issue]);
         }
     }
     thread::Builder::new().name("gavel-history".into()).spawn(move || fetcher.run()).map(drop)
 }
 
-fn has_snapshot(reference_handle: &ReferenceDataHandle) -> bool {
-    let mut files = DataFiles::new(&reference_handle.start.settings.data_dir, 0);
+fn has_snapshot(reader: &StateReader) -> bool {
+    let mut files = DataFiles::new(&reader.start.settings.data_dir, 0);
     !snapshot::list(&mut files).is_ok_and(|all| all.is_empty())
 }
 
 fn on_shadow<T: Send + 'static>(
-    reference_handle: &ReferenceDataHandle,
+    reader: &StateReader,
     work: impl FnOnce(&mut dyn Committed) -> Option<T> + Send + 'static,
 ) -> Option<T> {
-    reference_handle.ask_after(Index(0), SHADOW_TIMEOUT, work).ok()?
+    reader.shadow_at(Index(0), SHADOW_TIMEOUT, work).ok()?
 }
 
 impl Fetcher {
@@ -87,7 +87,7 @@ impl Fetcher {
         cpu::shorten_slice();
         let mut due = Instant::now();
         loop {
-            let state = *lock(&self.reference_handle.asker.history);
+            let state = *lock(&self.reader.asker.history);
             let state = state.inspect(|state| self.show(*state)).unwrap_or_default();
             let began = Instant::now();
             let has_request = state.has_request || self.archived.is_ready();
@@ -108,16 +108,13 @@ impl Fetcher {
 
     fn show(&mut self, state: HistoryState) {
         if self.state.replace(state) != Some(state) {
-            self.reference_handle
-                .examiner
-                .diagnosis
-                .note(|facts| facts.of_history = issues(&state));
+            self.reader.examiner.diagnosis.note(|facts| facts.of_history = issues(&state));
         }
     }
 
     /// Carries one request and its answer. Returns the answer's size, if it was of use.
     fn exchange(&mut self) -> Option<usize> {
-        let status = self.reference_handle.replicator.as_ref()?.status()?;
+        let status = self.reader.replicator.as_ref()?.status()?;
         let mut peers = NodeSet::EMPTY;
         for member in status.members.iter().filter(|it| it.node != status.node) {
             if !member.is(ClusterRole::Witness) && member.state != "removed" {
@@ -129,10 +126,10 @@ impl Fetcher {
         if self.archived.is_ready() {
             peers.insert(own);
         }
-        let next = on_shadow(&self.reference_handle, move |shadow| {
+        let next = on_shadow(&self.reader, move |shadow| {
             Some(shadow.history_request(peers).ok_or_else(|| shadow.denied_history()))
         })?;
-        let settings = &self.reference_handle.start.settings;
+        let settings = &self.reader.start.settings;
         let (node, request) =
             next.map_err(|denied| self.archived.prepare(settings, denied)).ok()?;
         let answer = match node == own {
@@ -140,14 +137,14 @@ impl Fetcher {
             false => self.call(node, &request),
         };
         if answer.as_ref().is_err_and(|why| why.kind() == io::ErrorKind::Unsupported) {
-            return on_shadow(&self.reference_handle, |shadow| {
+            return on_shadow(&self.reader, |shadow| {
                 shadow.note_outdated_giver();
                 None
             });
         }
         let answer = answer.ok().filter(|answer| !answer.is_empty());
         let bytes = answer.as_ref().map_or(0, Vec::len);
-        on_shadow(&self.reference_handle, move |shadow| {
+        on_shadow(&self.reader, move |shadow| {
             shadow.take_history(answer.as_deref()).then_some(bytes)
         })
     }

@@ -1,6 +1,6 @@
 //! Tells operators which FIX sessions are closed after a rollback.
 
-use super::reference_data_handle::ReferenceDataHandle;
+use super::reader::StateReader;
 use gavel_api::Problem;
 use gavel_api::model::{HealthIssue, Severity};
 use gavel_types::SessionUuid;
@@ -9,10 +9,10 @@ use std::time::Duration;
 /// Longest wait for the shadow. If it is busy, the health issue stays as it is.
 const ISSUE_WAIT: Duration = Duration::from_millis(20);
 
-impl ReferenceDataHandle {
+impl StateReader {
     /// The ids of the enabled FIX sessions for which nobody has confirmed a rollback.
     pub(crate) fn closed_fix_sessions(&self, wait: Duration) -> Result<Vec<u64>, Problem> {
-        let mut closed = self.ask_within(wait, |machine, _| {
+        let mut closed = self.committed_within(wait, |machine, _| {
             let is_enabled = |id| {
                 machine
                     .reference_data()
@@ -21,14 +21,14 @@ impl ReferenceDataHandle {
             };
             Vec::from_iter(machine.closed_fix_sessions().filter(|it| is_enabled(it.0)))
         })?;
-        let venue = self.in_force();
+        let venue = self.cached_venue();
         closed.retain(|(id, since)| venue.fix.get(id).is_none_or(|it| it.is_closed(*since)));
         Ok(closed.into_iter().map(|(id, _)| id).collect())
     }
 
     /// Renews the health issue about closed sessions of the reference data.
     pub(super) fn note_closed_fix_sessions(&self) {
-        let venue = self.in_force();
+        let venue = self.cached_venue();
         let closed = if venue.fix.is_empty() {
             Ok(Vec::new())
         } else {

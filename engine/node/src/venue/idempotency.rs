@@ -6,8 +6,8 @@
 //! Limits: a logged key identifies a repeat for [`KEPT_NS`] (one hour).
 
 use super::audit_trail::keyed_changes;
-use super::reference_data_handle::ReferenceDataHandle;
 use super::shadow_queries::STOP_WAIT;
+use super::writer::VenueWriter;
 use crate::poll_with_deadline::CHANGE_TIMEOUT;
 use gavel_api::model::{Applied, Change, Note};
 use gavel_api::{Problem, lock};
@@ -19,13 +19,14 @@ use std::time::Duration;
 /// that always uses the same key.
 const KEPT_NS: u64 = 3_600_000_000_000;
 
-impl ReferenceDataHandle {
+impl VenueWriter {
     /// At a primary, loads the audit trail's changes that have an Idempotency-Key, once a term.
     pub(super) fn read_keyed(&self, within: Duration) -> Result<(), Problem> {
-        let view = self.monitor().replication(&self.start);
+        let view = self.reader.monitor().replication(&self.reader.start);
         if view.primary && lock(&self.keyed).0 != Some(view.term) {
-            let found =
-                self.ask_within(within, |machine, _| keyed_changes(machine.reference_data()))?;
+            let found = self
+                .reader
+                .committed_within(within, |machine, _| keyed_changes(machine.reference_data()))?;
             *lock(&self.keyed) = (Some(view.term), found);
         }
         Ok(())
@@ -46,7 +47,7 @@ impl ReferenceDataHandle {
             return Err(Problem::conflict("busy", late.detail));
         }
         if let Some((logged, time, first)) = lock(&self.keyed).1.get(key)
-            && self.clock.now().utc.since(*time) < KEPT_NS
+            && self.reader.clock.now().utc.since(*time) < KEPT_NS
         {
             return (logged == request).then(|| first.clone()).ok_or_else(Problem::key_reused);
         }

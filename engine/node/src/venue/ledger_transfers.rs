@@ -5,7 +5,7 @@
 //! whatever the acknowledgement rule. The control ring is never held during a wait, so an emergency
 //! stop queues behind one ringful of transfers at most.
 
-use super::reference_data_handle::ReferenceDataHandle;
+use super::writer::VenueWriter;
 use crate::observe::executor_queries::Query;
 use crate::poll_with_deadline::{CHANGE_TIMEOUT, wait_closely};
 use gavel_api::model::{Consistency, TRANSFERS_MAX};
@@ -49,15 +49,15 @@ impl SentTransfer<'_> {
     }
 }
 
-impl ReferenceDataHandle {
+impl VenueWriter {
     /// Refuses unless the log has this record, which a sender of transfers has seen committed.
     pub(crate) fn require_record(&self, seen: Stamp) -> Result<(), Problem> {
-        let ask = || self.query(Query::HoldsRecord(seen), Consistency::Stale);
+        let ask = || self.reader.executed(Query::HoldsRecord(seen), Consistency::Stale);
         if ask()?.holds_record {
             return Ok(());
         }
         // A new primary may not have applied the record yet, and a deposed one never gets it.
-        self.catch_up(Consistency::Linearizable)?;
+        self.reader.catch_up(Consistency::Linearizable)?;
         if ask()?.holds_record {
             return Ok(());
         }
@@ -78,7 +78,7 @@ impl ReferenceDataHandle {
         asked: &[&SentTransfer<'_>],
     ) -> Result<(Stamp, Vec<TransferOutcome>), Problem> {
         let mut free = lock(&self.transferring);
-        let first = self.clock.now().utc.0.max(*free);
+        let first = self.reader.clock.now().utc.0.max(*free);
         *free = first + asked.len() as u64;
         self.log_transfers(asked, first).ok_or_else(|| {
             Problem::unconfirmed(
@@ -93,7 +93,7 @@ impl ReferenceDataHandle {
         asked: &[&SentTransfer<'_>],
         first: u64,
     ) -> Option<(Stamp, Vec<TransferOutcome>)> {
-        let view = || self.monitor().replication(&self.start);
+        let view = || self.reader.monitor().replication(&self.reader.start);
         let began = view();
         let is_deposed = || began.cluster.is_some() && view().term != began.term;
         let mut commands = Vec::with_capacity(asked.len());
@@ -115,12 +115,13 @@ impl ReferenceDataHandle {
                 pushed += 1;
             }
         }
-        let outcomes = Arc::clone(&lock(&self.queries).outcomes);
+        let outcomes = Arc::clone(&lock(&self.reader.queries).outcomes);
         let query = Query::Transfers(SeqNo(first), asked.len());
         let mut applied = None;
         let record = wait_closely(CHANGE_TIMEOUT, || {
-            applied = applied.or_else(|| self.query(query, Consistency::Stale).ok()?.transferred);
-            let committed = applied.filter(|it| it.index <= self.commit.read().index);
+            applied = applied
+                .or_else(|| self.reader.executed(query, Consistency::Stale).ok()?.transferred);
+            let committed = applied.filter(|it| it.index <= self.reader.commit.read().index);
             if is_deposed() {
                 return Some(None);
             }

@@ -11,14 +11,14 @@
 //! Limits: two seconds for each step.
 //! Source: SAFETY 9.
 
-use super::reference_data_handle::ReferenceDataHandle;
+use super::reader::StateReader;
 use crate::observe::executor_queries::{Answer, Queries, Query};
 use crate::poll_with_deadline::wait_briefly;
 use gavel_api::model::Consistency;
 use gavel_api::{Problem, lock};
 use gavel_io::thread_wakeup;
 
-impl ReferenceDataHandle {
+impl StateReader {
     /// True once a newer history has replaced this node's (SAFETY 16).
     pub(crate) fn is_superseded(&self) -> bool {
         self.replicator.as_ref().is_some_and(|it| it.reads.is_superseded())
@@ -50,7 +50,8 @@ impl ReferenceDataHandle {
         wait_briefly(is_applied).ok_or_else(not_current)
     }
 
-    pub(crate) fn query(&self, query: Query, how: Consistency) -> Result<Answer, Problem> {
+    /// Asks the executor. Unless `how` is stale, waits until the state that it read is committed.
+    pub(crate) fn executed(&self, query: Query, how: Consistency) -> Result<Answer, Problem> {
         let answer = {
             let Queries { queries, answers, doorbell, asked, .. } = &mut *lock(&self.queries);
             *asked += 1;

@@ -1,9 +1,9 @@
 //! The venue's reference data at this node: reading its committed state, and logging changes of it.
 //!
 //! ```text
-//! the sync thread, and the handlers of `admin` --> ReferenceDataHandle --control ring--> sequencer
-//!                                                       --closures------> shadow
-//!                                                       --queries-------> executor
+//! the sync thread, and the handlers of `admin` --> VenueWriter --control ring--> sequencer
+//!                                              --> StateReader --closures------> shadow
+//!                                                              --queries-------> executor
 //! ```
 //!
 //! Invariants: nothing here needs the admin API. A node without one keeps its reference data too.
@@ -23,16 +23,18 @@ mod history_in_use;
 mod idempotency;
 mod ledger_transfers;
 mod linearizable_reads;
+mod reader;
 mod reference_data_cache;
-mod reference_data_handle;
 mod reference_data_sync;
 pub(crate) mod shadow_queries;
 pub(crate) mod shadow_query_server;
 mod table_freshness;
 mod table_reads;
+mod writer;
 
 pub(crate) use ledger_transfers::SentTransfer;
-pub(crate) use reference_data_handle::ReferenceDataHandle;
+pub(crate) use reader::StateReader;
+pub(crate) use writer::VenueWriter;
 
 use crate::accepted_client_keys::KeySender;
 use crate::cluster::replicator_handle::ReplicatorHandle;
@@ -43,17 +45,17 @@ use std::sync::Arc;
 /// Starts the threads of reference_data_sync.rs, fetch_history_from_peers.rs and table_reads.rs on
 /// the caller's CPUs. A primary logs `admin_url` for its peers.
 pub(crate) fn start(
-    node: (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
+    (examiner, replicator): (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
     handles: &mut Handles,
     (asker, authenticator): (shadow_query_server::Asker, KeySender),
     found: configured_reference_data::Found,
     admin_url: Option<String>,
-) -> std::io::Result<Arc<ReferenceDataHandle>> {
+) -> std::io::Result<Arc<VenueWriter>> {
     let (keeper, requests) = std::sync::mpsc::channel();
-    let reference_handle =
-        Arc::new(ReferenceDataHandle::new(node, handles, (asker, keeper), found));
-    reference_data_sync::start(&reference_handle, authenticator, admin_url, requests)?;
-    fetch_history_from_peers::start(&reference_handle)?;
-    table_reads::start(&reference_handle)?;
-    Ok(reference_handle)
+    let reader = Arc::new(StateReader::new(examiner, replicator, handles, asker));
+    let writer = Arc::new(VenueWriter::new(reader, handles, keeper, found));
+    reference_data_sync::start(&writer, authenticator, admin_url, requests)?;
+    fetch_history_from_peers::start(&writer.reader)?;
+    table_reads::start(&writer.reader)?;
+    Ok(writer)
 }

@@ -16,8 +16,9 @@
 use super::audit_trail;
 use super::commit_change::refusal;
 use super::configured_reference_data::{Files, context};
-use super::reference_data_handle::{ReferenceDataHandle, Request};
+use super::reader::StateReader;
 use super::shadow_queries::SHADOW_WAIT;
+use super::writer::{Request, VenueWriter};
 use crate::accepted_client_keys::KeySender;
 use crate::disk::configured_reference_data_file;
 use crate::events::event;
@@ -41,7 +42,8 @@ const EVERY: Duration = Duration::from_millis(100);
 const RENEW_EVERY_NS: u64 = 60_000_000_000;
 
 struct SyncThread {
-    reference_handle: Arc<ReferenceDataHandle>,
+    reader: Arc<StateReader>,
+    writer: Arc<VenueWriter>,
     authenticator: KeySender,
     /// This node's admin URL, if it is a member and has one.
     url: Option<String>,
@@ -63,17 +65,18 @@ struct SyncThread {
 /// Starts the sync thread's thread. A single node first logs the edits of its configuration and key
 /// file, so that they are in force for its first client.
 pub(crate) fn start(
-    reference_handle: &Arc<ReferenceDataHandle>,
+    writer: &Arc<VenueWriter>,
     authenticator: KeySender,
     url: Option<String>,
     requests: Receiver<Request>,
 ) -> std::io::Result<()> {
-    let (reference_handle, scanned) =
-        (Arc::clone(reference_handle), reference_handle.in_force().revision);
+    let reader = Arc::clone(&writer.reader);
+    let scanned = reader.cached_venue().revision;
     let renewed = Nanos(0);
-    let was_primary = reference_handle.replicator.is_none();
+    let was_primary = reader.replicator.is_none();
     let mut keeper = SyncThread {
-        reference_handle,
+        reader,
+        writer: Arc::clone(writer),
         authenticator,
         url,
         seen: None,
@@ -83,23 +86,23 @@ pub(crate) fn start(
         term: Term(0),
         followed: None,
     };
-    if keeper.reference_handle.replicator.is_none() {
+    if keeper.reader.replicator.is_none() {
         // Wait for the first record of this start, which sets the matching rules. The shadow does
         // not run yet, so the executor is asked.
-        wait_briefly(|| keeper.reference_handle.has_supported_rules().then_some(()));
+        wait_briefly(|| keeper.reader.has_supported_rules().then_some(()));
         let outcome = keeper.keep(true);
         keeper.report(&outcome);
-        wait_briefly(|| keeper.reference_handle.keep_feed().then_some(()));
+        wait_briefly(|| keeper.writer.keep_feed().then_some(()));
     }
     let thread = std::thread::Builder::new().name("gavel-keeper".into());
     thread
         .spawn(move || {
             loop {
                 keeper.round(requests.recv_timeout(EVERY).ok());
-                keeper.reference_handle.keep_feed();
-                keeper.reference_handle.note_closed_fix_sessions();
+                keeper.writer.keep_feed();
+                keeper.reader.note_closed_fix_sessions();
                 // Load the logged Idempotency-Keys. After a timeout, the next round tries again.
-                let _ = keeper.reference_handle.read_keyed(super::shadow_queries::STOP_WAIT);
+                let _ = keeper.writer.read_keyed(super::shadow_queries::STOP_WAIT);
             }
         })
         .map(drop)
@@ -110,25 +113,25 @@ impl SyncThread {
         let (keys, done) = request.map(|it| (it.keys, it.done)).unzip();
         let is_reload = keys.as_ref().is_some_and(Option::is_some);
         if let Some(keys) = keys.flatten() {
-            lock(&self.reference_handle.files).keys = keys;
+            lock(&self.writer.files).keys = keys;
         }
-        let reference_handle = Arc::clone(&self.reference_handle);
-        if reference_handle.examiner.diagnosis.facts().is_stopping {
+        let (reader, writer) = (Arc::clone(&self.reader), Arc::clone(&self.writer));
+        if reader.examiner.diagnosis.facts().is_stopping {
             return;
         }
         let was_primary = self.was_primary;
-        let is_primary = reference_handle.is_primary();
-        let executed = reference_handle.monitor().readers.executor.last.counts;
+        let is_primary = reader.is_primary();
+        let executed = reader.monitor().readers.executor.last.counts;
         self.was_primary = (self.refresh() || was_primary) && is_primary;
         if executed.changed_at <= self.scanned && executed.term > self.term {
             self.term = executed.term;
             self.seen = None;
         }
-        let venue = reference_handle.in_force();
-        let now = reference_handle.clock.now().utc;
+        let venue = reader.cached_venue();
+        let now = reader.clock.now().utc;
         let is_supported =
             venue.has_reference_data && venue.rules >= RulesVersion::OLDEST_SUPPORTED;
-        let state = Some((venue.revision, is_supported, reference_handle.is_primary()));
+        let state = Some((venue.revision, is_supported, reader.is_primary()));
         if now.0.abs_diff(self.renewed.0) >= RENEW_EVERY_NS
             || self.seen.map(|it| it.2) != state.map(|it| it.2)
         {
@@ -141,12 +144,12 @@ impl SyncThread {
         if done.is_none() && self.seen == state {
             return;
         }
-        let is_fresh = is_reload && reference_handle.is_primary();
+        let is_fresh = is_reload && reader.is_primary();
         let mut outcome = self.keep(is_fresh);
         if outcome.as_ref().is_err_and(|problem| problem.code == "outdated") {
             // The key file may withdraw a key, so the retry must succeed. Block operators' changes
             // meanwhile, which could outdate the plan again.
-            let _planning = lock(&reference_handle.planning);
+            let _planning = lock(&writer.planning);
             self.refresh();
             outcome = self.keep(is_fresh);
         }
@@ -158,7 +161,7 @@ impl SyncThread {
     /// At a standby, notes which entries of its key file the primary has already logged. The next
     /// edit of the file is then compared with those entries, whichever node is the primary by then.
     fn follow_key_file(&mut self, venue: &VenueState) {
-        let settings = &self.reference_handle.start.settings;
+        let settings = &self.reader.start.settings;
         let Some(path) = settings.keys.as_deref() else { return };
         let Ok(changed) = std::fs::metadata(path).and_then(|it| it.modified()) else { return };
         let followed = Some((changed, venue.revision));
@@ -166,7 +169,7 @@ impl SyncThread {
             return;
         }
         let Ok(file) = read_keys(path) else { return };
-        let Files { keys, last, .. } = &mut *lock(&self.reference_handle.files);
+        let Files { keys, last, .. } = &mut *lock(&self.writer.files);
         last.follow_keys(keys, &file, venue);
         configured_reference_data_file::store(&settings.data_dir, last);
     }
@@ -174,16 +177,16 @@ impl SyncThread {
     /// Updates the node's cached copy of the reference data, if the executor has applied a change
     /// since. False if the shadow is too far behind for that.
     fn refresh(&mut self) -> bool {
-        let reference_handle = &self.reference_handle;
-        let venue = self.reference_handle.in_force();
+        let Self { reader, writer, .. } = self;
+        let venue = reader.cached_venue();
         let after = self.scanned;
-        let sample = reference_handle.monitor().readers.executor.last.counts;
+        let sample = reader.monitor().readers.executor.last.counts;
         if sample.changed_at <= after
             && (sample.has_reference_data, sample.rules) == (venue.has_reference_data, venue.rules)
         {
             return true;
         }
-        let symbols = Arc::clone(&reference_handle.configured);
+        let symbols = Arc::clone(&reader.configured);
         let read = move |machine: &Sessioned<Book>| {
             (
                 VenueState::of(machine, &symbols),
@@ -192,27 +195,25 @@ impl SyncThread {
             )
         };
         // Ignore a timeout: a health rule reports a slow shadow, and the next round tries again.
-        let copied = reference_handle.ask_within(SHADOW_WAIT, move |machine, _| read(machine));
+        let copied = reader.committed_within(SHADOW_WAIT, move |machine, _| read(machine));
         let Ok((venue, urls, rolled_back)) = copied else { return false };
         rolled_back.iter().for_each(|note| event!(ClientRolledBack, "{note}"));
         self.scanned = venue.revision;
-        lock(&reference_handle.admin_urls).extend(urls);
-        reference_handle.take_in_force(Arc::new(venue));
+        lock(&writer.admin_urls).extend(urls);
+        reader.cache_venue(Arc::new(venue));
         true
     }
 
     fn keep(&mut self, is_fresh: bool) -> Result<(), Problem> {
-        let may_log =
-            self.reference_handle.has_supported_rules() && self.reference_handle.is_primary();
+        let may_log = self.reader.has_supported_rules() && self.reader.is_primary();
         let taken = self.take_files(may_log, is_fresh);
         self.note_outlasting_keys(may_log);
         self.compare_zones();
-        let has_failed = self.reference_handle.examiner.diagnosis.facts().venue_error.is_some();
+        let has_failed = self.reader.examiner.diagnosis.facts().venue_error.is_some();
         if self.renewed == Nanos(0) || has_failed {
-            let renewed =
-                self.renew(may_log).and_then(|()| self.reference_handle.forget_busts(may_log));
+            let renewed = self.renew(may_log).and_then(|()| self.writer.forget_busts(may_log));
             if !renewed.as_ref().is_err_and(is_passing) {
-                self.renewed = self.reference_handle.clock.now().utc;
+                self.renewed = self.reader.clock.now().utc;
             }
             renewed?;
         }
@@ -223,31 +224,28 @@ impl SyncThread {
     /// Compares the log with this host's tz database, whenever the schedules are checked. While
     /// they differ it does so after each change too, so that the health issue ends with its cause.
     fn compare_zones(&self) {
-        let reference_handle = &self.reference_handle;
-        let diagnosis = &self.reference_handle.examiner.diagnosis;
+        let Self { reader, writer, .. } = self;
+        let diagnosis = &self.reader.examiner.diagnosis;
         let former = diagnosis.facts().of_zones;
         if self.renewed != Nanos(0) && former.is_empty() {
             return;
         }
         let action = "The log's times stay in force. Update tzdata on every member. If this \
                       health issue remains, run `gavel venue calendar adopt-tzdata`.";
-        let found = gavel_venue::tzdata_difference(
-            &reference_handle.in_force(),
-            reference_handle.clock.now().utc,
-        )
-        .map(|summary| HealthIssue::new(Severity::Warning, "tzdata_differs", summary, action));
-        let issues = Vec::from_iter(found.into_iter().chain(reference_handle.feed_zone_issue()));
+        let found = gavel_venue::tzdata_difference(&reader.cached_venue(), reader.clock.now().utc)
+            .map(|summary| HealthIssue::new(Severity::Warning, "tzdata_differs", summary, action));
+        let issues = Vec::from_iter(found.into_iter().chain(writer.feed_zone_issue()));
         if issues != former {
             diagnosis.note(|facts| facts.of_zones = issues);
         }
     }
 
     fn note_outlasting_keys(&self, may_log: bool) {
-        let reference_handle = &self.reference_handle;
-        let venue = self.reference_handle.in_force();
-        let mut names = Seed::outlasting(&venue, &lock(&reference_handle.files).keys);
-        names.retain(|_| may_log && reference_handle.start.settings.keys.is_some());
-        let diagnosis = &reference_handle.examiner.diagnosis;
+        let Self { reader, writer, .. } = self;
+        let venue = self.reader.cached_venue();
+        let mut names = Seed::outlasting(&venue, &lock(&writer.files).keys);
+        names.retain(|_| may_log && reader.start.settings.keys.is_some());
+        let diagnosis = &reader.examiner.diagnosis;
         let names = names.into_iter().map(String::from);
         let names = Vec::from_iter(names);
         if diagnosis.facts().outlasting_keys != names {
@@ -258,8 +256,8 @@ impl SyncThread {
     /// Logs the number of connections that the firms share, if this node allows fewer connections
     /// than sessions.
     fn divide_connections(&self) -> Result<(), Problem> {
-        let venue = self.reference_handle.in_force();
-        let plan = &self.reference_handle.start.settings.plan.session;
+        let venue = self.reader.cached_venue();
+        let plan = &self.reader.start.settings.plan.session;
         let most = if plan.connections_max < plan.sessions_max { plan.connections_max } else { 0 };
         let plan = gavel_venue::shared_connections(&venue, most);
         match plan.changes.first() {
@@ -270,23 +268,18 @@ impl SyncThread {
 
     /// Hands the keys in force to the authenticator, and logs what has changed in the node's files.
     fn take_files(&self, may_log: bool, is_fresh: bool) -> Result<(), Problem> {
-        let reference_handle = &self.reference_handle;
-        let (start, mut venue, files) = (
-            &reference_handle.start,
-            reference_handle.in_force(),
-            lock(&reference_handle.files).clone(),
-        );
-        if venue.settings.is_none() && reference_handle.has_supported_rules() {
+        let Self { reader, writer, .. } = self;
+        let (start, mut venue, files) =
+            (&reader.start, reader.cached_venue(), lock(&writer.files).clone());
+        if venue.settings.is_none() && reader.has_supported_rules() {
             // At a first start, the cached reference data predates the record that names the rules.
-            Arc::make_mut(&mut venue).rules = reference_handle.rules();
+            Arc::make_mut(&mut venue).rules = reader.rules();
         }
-        let planned = files.plan(start, &venue, is_fresh, reference_handle.clock.now().utc);
+        let planned = files.plan(start, &venue, is_fresh, reader.clock.now().utc);
         let admitted =
             Arc::new(files.admitted(start, &venue, planned.as_ref().ok()).in_term(self.term));
-        let former = std::mem::replace(
-            &mut *lock(&reference_handle.examiner.admitted),
-            Arc::clone(&admitted),
-        );
+        let former =
+            std::mem::replace(&mut *lock(&reader.examiner.admitted), Arc::clone(&admitted));
         if former != admitted {
             self.authenticator.replace(admitted);
         }
@@ -302,21 +295,20 @@ impl SyncThread {
             after.revision = receipt.revision;
             after.revised_at = receipt.stamp.time;
             after.has_reference_data = true;
-            reference_handle.take_in_force(Arc::new(after));
+            reader.cache_venue(Arc::new(after));
         }
         if may_log || !is_pending || venue.settings.is_none() {
             ignored.iter().for_each(|why| event!(ConfigSuspect, "{why}"));
             configured_reference_data_file::store(&start.settings.data_dir, &taken);
-            lock(&reference_handle.files).last = taken;
+            lock(&writer.files).last = taken;
         }
         Ok(())
     }
 
     /// Renews the schedules of calendars and FIX sessions. A standby only checks that it could.
     fn renew(&self, may_log: bool) -> Result<(), Problem> {
-        let venue = self.reference_handle.in_force();
-        let (plan, failure) =
-            gavel_venue::renewal(&venue, context(self.reference_handle.clock.now().utc));
+        let venue = self.reader.cached_venue();
+        let (plan, failure) = gavel_venue::renewal(&venue, context(self.reader.clock.now().utc));
         if may_log && !plan.changes.is_empty() {
             self.log(&plan, &venue, "calendars", "The schedules are renewed.")?;
         }
@@ -329,10 +321,9 @@ impl SyncThread {
 
     /// Logs a seed for the bands that lack one. The cached state may not show a move's bands.
     fn seed_bands(&self) -> Result<(), Problem> {
-        let symbols = Arc::clone(&self.reference_handle.configured);
-        let venue = self
-            .reference_handle
-            .ask_within(SHADOW_WAIT, move |it, _| VenueState::of(it, &symbols))?;
+        let symbols = Arc::clone(&self.reader.configured);
+        let venue =
+            self.reader.committed_within(SHADOW_WAIT, move |it, _| VenueState::of(it, &symbols))?;
         let plan = gavel_venue::seeding(&venue);
         if !plan.changes.is_empty() {
             self.log(&plan, &venue, "bands", "The ends of extended auctions are made random.")?;
@@ -342,17 +333,13 @@ impl SyncThread {
 
     /// Logs this node's admin URL once, so that a standby can name the primary's.
     fn announce(&self) -> Result<(), Problem> {
-        let (reference_handle, Some(url)) = (&self.reference_handle, &self.url) else {
+        let Self { reader, writer, url: Some(url), .. } = self else {
             return Ok(());
         };
-        let node = reference_handle.monitor().replication(&reference_handle.start).node;
-        if lock(&reference_handle.admin_urls).get(&node) != Some(url) {
-            reference_handle.commit(
-                &Draft::default(),
-                None,
-                &audit_trail::announcement(node, url),
-            )?;
-            lock(&reference_handle.admin_urls).insert(node, url.clone());
+        let node = reader.monitor().replication(&reader.start).node;
+        if lock(&writer.admin_urls).get(&node) != Some(url) {
+            writer.commit(&Draft::default(), None, &audit_trail::announcement(node, url))?;
+            lock(&writer.admin_urls).insert(node, url.clone());
         }
         Ok(())
     }
@@ -365,20 +352,20 @@ impl SyncThread {
         request: &str,
         summary: &str,
     ) -> Result<ChangeReceipt, Problem> {
-        let node = self.reference_handle.monitor().replication(&self.reference_handle.start).node;
+        let node = self.reader.monitor().replication(&self.reader.start).node;
         let user = audit_trail::node_name(node);
         let changes = plan.changes.clone();
         let request = request.into();
         let summary = summary.into();
         let note = Note { user, request, summary, changes, ..Note::default() };
-        let receipt = self.reference_handle.commit(&plan.draft, Some(venue.revision), &note)?;
+        let receipt = self.writer.commit(&plan.draft, Some(venue.revision), &note)?;
         receipt.outcome.map(|()| receipt).map_err(|why| refusal(why, venue))
     }
 
     /// Sets or clears the health issue about the sync thread's failure. A temporary failure changes
     /// nothing.
     fn report(&self, outcome: &Result<(), Problem>) {
-        let diagnosis = &self.reference_handle.examiner.diagnosis;
+        let diagnosis = &self.reader.examiner.diagnosis;
         let error = outcome.as_ref().err().map(ToString::to_string);
         if !outcome.as_ref().is_err_and(is_passing) && diagnosis.facts().venue_error != error {
             diagnosis.note(|facts| facts.venue_error = error);

@@ -6,7 +6,7 @@
 //! Limits: a read times out after [`CHANGE_TIMEOUT`]. None runs while the shadow writes a snapshot.
 //! Not here: confirming with the primary that this node is current (linearizable_reads.rs).
 
-use super::reference_data_handle::ReferenceDataHandle;
+use super::reader::StateReader;
 use super::shadow_query_server::{Committed, Question};
 use crate::poll_with_deadline::CHANGE_TIMEOUT;
 use gavel_api::Problem;
@@ -25,59 +25,59 @@ pub(crate) const SHADOW_WAIT: Duration = Duration::from_millis(500);
 
 type ErasedRead = Box<dyn FnOnce(&mut dyn Committed) -> Box<dyn Any + Send> + Send>;
 
-impl ReferenceDataHandle {
+impl StateReader {
     pub(crate) fn wake_shadow(&self) {
         self.asker.thread.unpark();
     }
 
     /// Runs `read` on the committed state, at any node. For a linearizable read, call `catch_up`
     /// first.
-    pub(crate) fn ask<T: Send + 'static>(
+    pub(crate) fn committed<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Sessioned<Book>) -> T + Send + 'static,
     ) -> Result<T, Problem> {
-        self.ask_with_trades(|machine, _| read(machine))
+        self.committed_with_trades(|machine, _| read(machine))
     }
 
-    /// As [`ReferenceDataHandle::ask`]; `read` also gets the stored trades, if the node stores any.
-    pub(crate) fn ask_with_trades<T: Send + 'static>(
+    /// As [`Self::committed`]; `read` also gets the stored trades, if the node stores any.
+    pub(crate) fn committed_with_trades<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
     ) -> Result<T, Problem> {
-        self.ask_within(CHANGE_TIMEOUT, read)
+        self.committed_within(CHANGE_TIMEOUT, read)
     }
 
     /// Runs `read` on the committed state and the stored trades, waiting at most `timeout`.
-    pub(crate) fn ask_within<T: Send + 'static>(
+    pub(crate) fn committed_within<T: Send + 'static>(
         &self,
         timeout: Duration,
         read: impl FnOnce(&Sessioned<Book>, Option<&StoredTrades>) -> T + Send + 'static,
     ) -> Result<T, Problem> {
-        self.ask_stores(timeout, |state| read(state.machine(), state.trades()))
+        self.committed_stores(timeout, |state| read(state.machine(), state.trades()))
     }
 
     /// Runs `read` on the committed state, stored trades and reports, waiting at most `timeout`.
-    pub(crate) fn ask_stores<T: Send + 'static>(
+    pub(crate) fn committed_stores<T: Send + 'static>(
         &self,
         timeout: Duration,
         read: impl FnOnce(&mut dyn Committed) -> T + Send + 'static,
     ) -> Result<T, Problem> {
-        self.ask_after(self.commit.read().index, timeout, read)
+        self.shadow_at(self.commit.read().index, timeout, read)
     }
 
-    /// As [`ReferenceDataHandle::ask_with_trades`], but if the shadow has not caught up within
+    /// As [`Self::committed_with_trades`], but if the shadow has not caught up within
     /// [`STOP_WAIT`], `read` runs on the older state that the shadow has.
-    pub(crate) fn ask_at_once<T: Send + 'static>(
+    pub(crate) fn committed_or_older<T: Send + 'static>(
         &self,
         read: impl Fn(&Sessioned<Book>, Option<&StoredTrades>) -> T + Clone + Send + 'static,
     ) -> Result<T, Problem> {
-        self.ask_within(STOP_WAIT, read.clone()).or_else(|_| {
-            self.ask_after(Index(0), CHANGE_TIMEOUT, move |it| read(it.machine(), it.trades()))
+        self.committed_within(STOP_WAIT, read.clone()).or_else(|_| {
+            self.shadow_at(Index(0), CHANGE_TIMEOUT, move |it| read(it.machine(), it.trades()))
         })
     }
 
     /// Runs `read` once the shadow has applied the record `index`.
-    pub(crate) fn ask_after<T: Send + 'static>(
+    pub(crate) fn shadow_at<T: Send + 'static>(
         &self,
         index: Index,
         timeout: Duration,
@@ -87,7 +87,7 @@ impl ReferenceDataHandle {
         Ok(*answer.downcast().expect("the answer has the type that `read` returns"))
     }
 
-    /// The part of [`Self::ask_after`] that is not generic. Each type of channel takes long to
+    /// The part of [`Self::shadow_at`] that is not generic. Each type of channel takes long to
     /// compile.
     fn ask_erased(
         &self,

@@ -5,7 +5,7 @@
 //! [`REFRESH_EVERY`], and once after an operator's change.
 //! Not here: the rows of one party (`Examiner::look_up`).
 
-use super::reference_data_handle::ReferenceDataHandle;
+use super::reader::StateReader;
 use super::shadow_queries::STOP_WAIT;
 use super::table_freshness::Source;
 use crate::observe::metrics_collector::STALL;
@@ -24,18 +24,18 @@ const REFRESH_EVERY: Duration = Duration::from_secs(1);
 const EXPIRY: Duration = Duration::from_secs(60);
 
 /// Starts the thread that refreshes the status's tables.
-pub(super) fn start(reference_handle: &Arc<ReferenceDataHandle>) -> std::io::Result<()> {
-    let reference_handle = Arc::clone(reference_handle);
+pub(super) fn start(reader: &Arc<StateReader>) -> std::io::Result<()> {
+    let reader = Arc::clone(reader);
     let run = move || {
         loop {
-            reference_handle.refresh_tables();
+            reader.refresh_tables();
             thread::park_timeout(REFRESH_EVERY);
         }
     };
     thread::Builder::new().name("gavel-tables".into()).spawn(run).map(drop)
 }
 
-impl ReferenceDataHandle {
+impl StateReader {
     /// The selected tables, with all that this node had executed at the call.
     pub(crate) fn read_tables(&self, selection: Selection) -> Result<Venue, Problem> {
         let rows = self.rows_of_shadow(selection, self.applied.read().index);
@@ -55,7 +55,7 @@ impl ReferenceDataHandle {
         let now = Source {
             index: self.applied.read().index,
             at: Instant::now(),
-            in_force: self.in_force(),
+            in_force: self.cached_venue(),
             admitted: Arc::clone(&lock(&self.examiner.admitted)),
         };
         let last_has = |index, age_max| {
@@ -78,7 +78,7 @@ impl ReferenceDataHandle {
     }
 
     fn rows_of_shadow(&self, selection: Selection, index: Index) -> Result<Vec<Row>, Problem> {
-        self.ask_after(index, STOP_WAIT, move |it| table_rows::read(it.machine(), selection))
+        self.shadow_at(index, STOP_WAIT, move |it| table_rows::read(it.machine(), selection))
     }
 
     fn keep_tables(&self, rows: Vec<Row>, source: Source) {

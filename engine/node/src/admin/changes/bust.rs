@@ -29,13 +29,13 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.reference_handle.require_supported_rules()?;
-        self.reference_handle.catch_up(Consistency::Linearizable)?;
+        self.writer.require_supported_rules()?;
+        self.reader.catch_up(Consistency::Linearizable)?;
         let trade = self.find_unbusted(TrdMatchId(id))?;
         let mut recent = lock(&self.busting);
         let now = self.clock.now().utc;
         let (draft, centres, stored, applied) =
-            self.reference_handle.ask_at_once(move |machine, stored| {
+            self.reader.committed_or_older(move |machine, stored| {
                 let centres = Centres::of(machine.machine(), trade.symbol);
                 (draft(machine, &trade, now), centres, stored.cloned(), machine.applied())
             })?;
@@ -49,8 +49,7 @@ impl Service {
         );
         let unseen = Vec::from_iter(recent.iter().map(|(id, _)| *id));
         summary += &centres.correct(&trade, (&mut self.trade_store(stored)?, &unseen), &mut draft);
-        if self.start.settings.feed.is_some()
-            && self.reference_handle.in_force().is_former(trade.symbol)
+        if self.start.settings.feed.is_some() && self.reader.cached_venue().is_former(trade.symbol)
         {
             summary += " The feed no longer knows its instrument: tell the subscribers yourself.";
         }
@@ -62,7 +61,7 @@ impl Service {
         if dry_run {
             return Ok(Applied::new(true, summary));
         }
-        let receipt = self.reference_handle.commit(&draft, None, &caller.note(&summary))?;
+        let receipt = self.writer.commit(&draft, None, &caller.note(&summary))?;
         receipt.outcome.map_err(refused)?;
         recent.push((trade.id, receipt.stamp.index));
         Ok(Applied { index: Some(receipt.stamp.index.0), ..Applied::new(true, summary) })
@@ -70,13 +69,10 @@ impl Service {
 
     fn find_unbusted(&self, id: TrdMatchId) -> Result<Trade, Problem> {
         let early =
-            self.find_stored(id, self.reference_handle.ask_at_once(|_, stored| stored.cloned())?);
+            self.find_stored(id, self.reader.committed_or_older(|_, stored| stored.cloned())?);
         // Try again after waiting for the shadow, which may not have stored the trade yet.
         early.or_else(|_| {
-            self.find_stored(
-                id,
-                self.reference_handle.ask_with_trades(|_, stored| stored.cloned())?,
-            )
+            self.find_stored(id, self.reader.committed_with_trades(|_, stored| stored.cloned())?)
         })
     }
 
@@ -107,7 +103,7 @@ impl Service {
         })?;
         let now = self.clock.now().utc;
         let day = gap.days[1];
-        if self.reference_handle.ask_at_once(move |it, _| BustDays::at(it, now).are_after(day))? {
+        if self.reader.committed_or_older(move |it, _| BustDays::at(it, now).are_after(day))? {
             let detail =
                 format!("The trading day of trade {id} has ended. Correct it in clearing.");
             return Err(Problem::conflict("day_ended", detail));

@@ -61,11 +61,11 @@ impl Service {
     fn overruled(&self) -> Vec<(&'static str, &'static str)> {
         // Refresh this node's copy of the reference data. The call gives up soon if the shadow is
         // stuck.
-        let _ = self.reference_handle.keep(None);
-        let venue = self.reference_handle.in_force();
-        let keys = lock(&self.reference_handle.files).keys.clone();
-        let overruled = Seed::new(&self.start.settings, &keys)
-            .overruled(&venue, &self.reference_handle.configured);
+        let _ = self.writer.keep(None);
+        let venue = self.reader.cached_venue();
+        let keys = lock(&self.writer.files).keys.clone();
+        let overruled =
+            Seed::new(&self.start.settings, &keys).overruled(&venue, &self.reader.configured);
         let named = [("symbol", "show"), ("hours", "calendar show"), ("sessions.keys", "key show")];
         named.into_iter().zip(overruled).filter_map(|(key, is_so)| is_so.then_some(key)).collect()
     }
@@ -144,19 +144,16 @@ impl Service {
     /// Describes for the operator what a reload would do if the clients' key file held `keys`.
     fn describe_keys(&self, keys: Vec<SessionKey>) -> Result<String, Problem> {
         let (venue, is_primary, mut files) = (
-            self.reference_handle.in_force(),
-            self.reference_handle.is_primary(),
-            lock(&self.reference_handle.files).clone(),
+            self.reader.cached_venue(),
+            self.reader.is_primary(),
+            lock(&self.writer.files).clone(),
         );
         let before = std::mem::replace(&mut files.keys, keys);
         let planned = files.plan(&self.start, &venue, is_primary, self.clock.now().utc)?;
         let listed = files.keys.iter().map(|key| key.identity.key_id);
         // A standby logs no change, so a reload there withdraws no key of the reference data.
-        let after = if is_primary || !self.reference_handle.has_supported_rules() {
-            &planned.after
-        } else {
-            &*venue
-        };
+        let after =
+            if is_primary || !self.reader.has_supported_rules() { &planned.after } else { &*venue };
         let valid = after.valid_keys().map(|it| it.key.identity.key_id);
         let kept: BTreeSet<_> = listed.chain(valid).collect();
         let gone = before.iter().filter(|key| !kept.contains(&key.identity.key_id));
@@ -171,11 +168,7 @@ impl Service {
         }
         let differences = gavel_venue::Seed::key_differences(after, &files.keys);
         summary.extend(planned.ignored.iter().chain(&differences).map(|why| format!(" {why}")));
-        summary += match (
-            &self.cluster.replicator,
-            self.reference_handle.has_supported_rules(),
-            is_primary,
-        ) {
+        summary += match (&self.cluster.replicator, self.reader.has_supported_rules(), is_primary) {
             (None, ..) => "",
             (_, false, _) => " The clients' keys hold for this node only.",
             (_, _, true) => " Changes of the clients' keys are logged, and hold on every member.",
@@ -188,8 +181,8 @@ impl Service {
     pub(crate) fn reload_keys(&self, path: &Path, keys: Vec<SessionKey>) {
         let count = keys.len();
         let path = path.display();
-        let kept = self.reference_handle.keep(Some(keys.clone()));
-        let venue = self.reference_handle.in_force();
+        let kept = self.writer.keep(Some(keys.clone()));
+        let venue = self.reader.cached_venue();
         let outlasting = Seed::outlasting(&venue, &keys);
         // An invalid calendar gives `invalid_value` too, so check whether the key file is at fault.
         let is_invalid = kept.as_ref().is_err_and(|why| why.code == "invalid_value");
@@ -205,8 +198,8 @@ impl Service {
                 );
             }
             _ if !outlasting.is_empty()
-                && self.reference_handle.has_supported_rules()
-                && self.reference_handle.is_primary() =>
+                && self.reader.has_supported_rules()
+                && self.reader.is_primary() =>
             {
                 event!(
                     ReloadFailed,
@@ -221,9 +214,7 @@ impl Service {
                 "{count} keys are read from {path}. Connections whose key is gone or may do less \
                  are ended. Other changes, except in [admin] and the cluster key, are read at the \
                  next start.{}",
-                if self.reference_handle.has_supported_rules()
-                    && !self.reference_handle.is_primary()
-                {
+                if self.reader.has_supported_rules() && !self.reader.is_primary() {
                     STANDBY
                 } else {
                     ""

@@ -26,10 +26,10 @@ impl Service {
     pub(super) fn orders_of(&self, scope: &Scope) -> Option<u64> {
         let (account, firm) = match scope {
             Scope::Member { target } => (Some(Account(target.get())), None),
-            Scope::Firm { target } => (None, self.reference_handle.firm_id(target).ok()),
+            Scope::Firm { target } => (None, self.reader.firm_id(target).ok()),
             _ => return None,
         };
-        let counted = self.reference_handle.ask_within(PREVIEW_WAIT, move |machine, _| {
+        let counted = self.reader.committed_within(PREVIEW_WAIT, move |machine, _| {
             let book = machine.machine();
             let is_own = |it: &Account| account == Some(*it) || firm == Some(book.firm_of(*it));
             book.accounts_of_orders().filter(is_own).count() as u64
@@ -78,7 +78,7 @@ impl Service {
     /// `None` if the shadow does not answer within `wait`.
     fn phase_effects(&self, asked: &SetPhase, wait: Duration) -> Option<PhaseEffects> {
         let SetPhase { symbol, phase, reference, .. } = *asked;
-        let counted = self.reference_handle.ask_within(wait, move |machine, _| {
+        let counted = self.reader.committed_within(wait, move |machine, _| {
             PhaseEffects::of(
                 machine.machine(),
                 symbol,
@@ -92,9 +92,8 @@ impl Service {
     /// Fails if the machine would refuse a draft now. It passes if the shadow is behind.
     pub(super) fn preview_refusal(&self, draft: &Draft) -> Result<(), Problem> {
         let steps = draft.steps().to_vec();
-        let checked = self
-            .reference_handle
-            .ask_within(STOP_WAIT, move |machine, _| machine.check_change(&steps));
-        checked.unwrap_or(Ok(())).map_err(|why| refusal(why, &self.reference_handle.in_force()))
+        let checked =
+            self.reader.committed_within(STOP_WAIT, move |machine, _| machine.check_change(&steps));
+        checked.unwrap_or(Ok(())).map_err(|why| refusal(why, &self.reader.cached_venue()))
     }
 }

@@ -45,10 +45,10 @@ impl Service {
             };
             return Err(Problem::conflict("other_copy", detail));
         }
-        self.reference_handle.require_supported_rules()?;
-        let asked = &with_known_assets(asked, &self.reference_handle.in_force());
+        self.writer.require_supported_rules()?;
+        let asked = &with_known_assets(asked, &self.reader.cached_venue());
         if let Some(position) = &asked.after {
-            self.reference_handle.require_record(parse_position(position)?)?;
+            self.writer.require_record(parse_position(position)?)?;
         }
         let note = caller.note("");
         let read = Vec::from_iter(asked.transfers.iter().map(|it| read(it, asked.reenter, &note)));
@@ -70,7 +70,7 @@ impl Service {
                 *recalled = Some(outcome);
             }
         }
-        let venue = self.reference_handle.in_force();
+        let venue = self.reader.cached_venue();
         let mut decided = transfers.iter().zip(recalled);
         let answers = Vec::from_iter(read.into_iter().map(|it| match it {
             Ok(_) => {
@@ -100,7 +100,7 @@ impl Service {
         if sent.is_empty() {
             return Ok(Vec::new());
         }
-        let (record, outcomes) = self.reference_handle.transfer(sent)?;
+        let (record, outcomes) = self.writer.transfer(sent)?;
         applied.index = Some(record.index.0);
         applied.position = Some(position_of(record));
         Ok(outcomes)

@@ -27,7 +27,7 @@ impl Service {
         let mut named = plan.loosened.clone();
         if !plan.added_fix.is_empty() || !plan.firms_with_new_accounts.is_empty() {
             let trail: Vec<_> =
-                self.reference_handle.ask(|it| it.reference_data().audit(0).collect())?;
+                self.reader.committed(|it| it.reference_data().audit(0).collect())?;
             let losers = firms_that_lost_accounts(&trail);
             let again = plan.firms_with_new_accounts.iter().filter(|it| losers.contains(*it));
             named.extend(again.map(|name| format!("the accounts of firm {name}")));

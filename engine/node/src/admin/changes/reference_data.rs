@@ -45,10 +45,10 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.reference_handle.require_primary()?;
-        self.reference_handle.require_supported_rules()?;
-        if self.reference_handle.in_force().settings.is_none() && !self.goes_ahead(change) {
-            self.reference_handle.keep(None)?;
+        self.writer.require_primary()?;
+        self.writer.require_supported_rules()?;
+        if self.reader.cached_venue().settings.is_none() && !self.goes_ahead(change) {
+            self.writer.keep(None)?;
         }
         let mut attempts = 0;
         let mut planning_lock = None;
@@ -59,7 +59,7 @@ impl Service {
             let Planned { venue, plan, mut after, emergency_lock } = if self.goes_ahead(change) {
                 self.plan_without_shadow(change)?
             } else {
-                planning_lock.get_or_insert_with(|| lock(&self.reference_handle.planning));
+                planning_lock.get_or_insert_with(|| lock(&self.writer.planning));
                 self.plan_change(change)?
             };
             let used_shadow = emergency_lock.is_none();
@@ -98,8 +98,8 @@ impl Service {
                 cancelled_ahead = cancelled_ahead.zip(more).map(|(earlier, more)| earlier + more);
             }
             let note = Note { changes: changes_to_log(&plan), ..caller.note(summary) };
-            self.reference_handle.count_first(&plan.draft, venue.orders(), &note)?;
-            let receipt = self.reference_handle.commit(&plan.draft, Some(venue.revision), &note)?;
+            self.writer.count_first(&plan.draft, venue.orders(), &note)?;
+            let receipt = self.writer.commit(&plan.draft, Some(venue.revision), &note)?;
             match receipt.outcome {
                 Err(ChangeRefusal::Outdated) if attempts < ATTEMPTS_MAX => continue,
                 Err(why) => return Err(refusal(why, &venue)),
@@ -108,12 +108,12 @@ impl Service {
 
             after.revision = receipt.revision;
             after.revised_at = receipt.stamp.time;
-            self.reference_handle.take_in_force(Arc::new(after));
+            self.reader.cache_venue(Arc::new(after));
             // No lock is held while the book finishes the change, or an emergency control could be
             // kept waiting.
             drop(emergency_lock);
             drop(planning_lock);
-            let cancelled = self.reference_handle.finish(receipt);
+            let cancelled = self.writer.finish(receipt);
 
             applied.index = Some(receipt.stamp.index.0);
             applied.cancelled = cancelled.zip(cancelled_ahead).map(|(own, ahead)| own + ahead);
@@ -130,18 +130,17 @@ impl Service {
     /// timeout it is updated in the background.
     fn follow(&self, change: &VenueChange, used_shadow: bool) {
         if used_shadow {
-            let _ = self.reference_handle.read_in_force(Consistency::Stale);
+            let _ = self.reader.committed_venue(Consistency::Stale);
         }
         if used_shadow || matches!(change, VenueChange::Revoke(_)) {
-            let _ = self.reference_handle.keep(None);
+            let _ = self.writer.keep(None);
         }
     }
 
     /// True if the change is a quick emergency control, and the shadow is too far behind to copy
     /// the committed state. Such an emergency control is planned without the shadow.
     fn goes_ahead(&self, change: &VenueChange) -> bool {
-        change.is_quick_emergency()
-            && self.reference_handle.ask_within(STOP_WAIT, |_, _| ()).is_err()
+        change.is_quick_emergency() && self.reader.committed_within(STOP_WAIT, |_, _| ()).is_err()
     }
 
     fn context(&self) -> gavel_venue::Context {
@@ -151,11 +150,11 @@ impl Service {
 
     /// Plans a change from a fresh copy of the committed state, for which it waits for the shadow.
     fn plan_change(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
-        let venue = self.reference_handle.read_reference_data(Consistency::Linearizable)?;
+        let venue = self.reader.committed_reference_data(Consistency::Linearizable)?;
         require_founded(&venue)?;
         let (mut plan, after) = gavel_venue::plan_ahead(&venue, change, self.context())?;
         if plan.has_side_effects() {
-            plan = self.reference_handle.ask(|machine| plan.weigh(machine.machine()))??;
+            plan = self.reader.committed(|machine| plan.weigh(machine.machine()))??;
         }
         Ok(Planned { venue, plan, after, emergency_lock: None })
     }
@@ -164,14 +163,14 @@ impl Service {
     /// and what the stop overwrites are read from the executor, because another primary may have
     /// changed them.
     fn plan_without_shadow(&self, change: &VenueChange) -> Result<Planned<'_>, Problem> {
-        self.reference_handle.catch_up(Consistency::Linearizable)?;
+        self.reader.catch_up(Consistency::Linearizable)?;
         let emergency_lock = Some(lock(&self.stopping));
-        let mut venue = VenueState::clone(&self.reference_handle.in_force());
+        let mut venue = VenueState::clone(&self.reader.cached_venue());
         venue.take_entries(&self.executors_reference_data()?);
-        venue.has_reference_data = self.reference_handle.has_reference_data();
-        venue.rules = self.reference_handle.rules();
+        venue.has_reference_data = self.reader.has_reference_data();
+        venue.rules = self.reader.rules();
         require_founded(&venue)?;
-        let ask = |query| self.reference_handle.query(query, Consistency::Linearizable);
+        let ask = |query| self.reader.executed(query, Consistency::Linearizable);
         if let VenueChange::Instrument(word, _) = change {
             let symbol = venue.symbol(word)?;
             if let Some((settings, _)) = ask(Query::Symbol(symbol))?.symbol {
@@ -188,9 +187,9 @@ impl Service {
 
     /// Copies the reference data's entries from the executor. The caller must hold `self.stopping`.
     fn executors_reference_data(&self) -> Result<ReferenceData, Problem> {
-        let copy = Arc::clone(&lock(&self.reference_handle.queries).copy);
+        let copy = Arc::clone(&lock(&self.reader.queries).copy);
         *lock(&copy) = Some(ReferenceData::for_copy());
-        let answer = self.reference_handle.query(Query::ReferenceData, Consistency::Linearizable);
+        let answer = self.reader.executed(Query::ReferenceData, Consistency::Linearizable);
         let reference_data = lock(&copy).take().expect("only the holder of `stopping` takes it");
         answer.map(|_| reference_data)
     }
@@ -201,8 +200,8 @@ impl Service {
             return Ok(());
         }
         let steps = plan.draft.steps().to_vec();
-        self.reference_handle
-            .ask(move |machine| machine.check_change(&steps))?
+        self.reader
+            .committed(move |machine| machine.check_change(&steps))?
             .map_err(|why| refusal(why, venue))
     }
 
@@ -220,16 +219,16 @@ impl Service {
         let note = Note { idempotency: None, ..note };
         let mut cancelled = 0;
         for draft in &plan.pre_cancels {
-            let receipt = self.reference_handle.pre_cancel(draft, &note)?;
+            let receipt = self.writer.pre_cancel(draft, &note)?;
             receipt.outcome.map_err(|why| refusal(why, venue))?;
             cancelled += u64::from(receipt.cancelled);
         }
         if plan.cancel_first.steps().is_empty() {
             return Ok(Some(cancelled));
         }
-        let receipt = self.reference_handle.commit(&plan.cancel_first, None, &note)?;
+        let receipt = self.writer.commit(&plan.cancel_first, None, &note)?;
         receipt.outcome.map_err(|why| refusal(why, venue))?;
-        Ok(self.reference_handle.finish(receipt).map(|more| cancelled + more))
+        Ok(self.writer.finish(receipt).map(|more| cancelled + more))
     }
 }
 

@@ -60,11 +60,11 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.reference_handle.require_reference_data()?;
+        self.writer.require_reference_data()?;
         if action == OperatorAction::Release {
             // Releasing a kill switch that is not active is skipped, so first make sure that this
             // node's view of the switches is current.
-            self.reference_handle.catch_up(gavel_api::model::Consistency::Linearizable)?;
+            self.reader.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
         let venue = self.look_up_scope(scope)?;
         let found = self.resolve(&venue, scope)?;
@@ -110,12 +110,12 @@ impl Service {
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         let limits = parse_limits(limits)?;
-        self.reference_handle.require_primary()?;
-        self.reference_handle.require_supported_rules()?;
+        self.writer.require_primary()?;
+        self.writer.require_supported_rules()?;
         if limits == RiskLimits::default() {
             // Removing limits that do not exist is skipped, so first make sure that this node's
             // view of the limits is current.
-            self.reference_handle.catch_up(gavel_api::model::Consistency::Linearizable)?;
+            self.reader.catch_up(gavel_api::model::Consistency::Linearizable)?;
         }
         let venue = self.look_up_member(member, Selection::Account)?;
         let (scope, before) = venue.limits(member)?;
@@ -143,7 +143,7 @@ impl Service {
         target: &Target,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.reference_handle.require_primary()?;
+        self.writer.require_primary()?;
         let look_up = || self.examiner.look_up(session_named(&target.to_string()));
         let session = look_up()?.session(target)?.clone();
         if let Some(connection) = session.connection.filter(|_| !dry_run) {
@@ -168,7 +168,7 @@ impl Service {
     fn look_up_scope(&self, scope: &Scope) -> Result<Venue, Problem> {
         self.examiner.look_up(match scope {
             Scope::Venue {} => Selection::Venue,
-            Scope::Firm { target } => Selection::Firm(self.reference_handle.firm_id(target)?),
+            Scope::Firm { target } => Selection::Firm(self.reader.firm_id(target)?),
             Scope::Member { target } => Selection::Account(Account(target.get())),
             Scope::Session { target } => return self.look_up_session(&target.to_string()),
             Scope::Symbol { target } => Selection::Symbol(self.symbol_named(target)?),
@@ -178,7 +178,7 @@ impl Service {
     fn symbol_named(&self, target: &Target) -> Result<SymbolId, Problem> {
         match target {
             Target::Number(id) => Ok(SymbolId(*id)),
-            Target::Name(word) => self.reference_handle.symbol_id(word),
+            Target::Name(word) => self.reader.symbol_id(word),
         }
     }
 
@@ -202,10 +202,10 @@ impl Service {
             return Ok(venue);
         }
         let expected = self
-            .reference_handle
-            .in_force()
+            .reader
+            .cached_venue()
             .expected_session(word)
-            .filter(|_| self.reference_handle.rules().has(Feature::EmergencyControls));
+            .filter(|_| self.reader.rules().has(Feature::EmergencyControls));
         let absent = |id| Session { id, slot: SessionSlot::NONE.0, ..Session::default() };
         venue.sessions.extend(expected.map(|uuid| absent(uuid.to_string())));
         Ok(venue)
@@ -225,15 +225,15 @@ impl Service {
             None if found.is_firm => draft.firm_control(FirmId(found.target), action, limits),
             None => draft.control((found.scope, found.target), action, limits),
         };
-        self.reference_handle.count_first(&draft, found.venue_orders, note)?;
-        let receipt = self.reference_handle.commit(&draft, None, note)?;
-        receipt.outcome.map_err(|why| refusal(why, &self.reference_handle.in_force()))?;
-        Ok(Done { index: receipt.stamp.index.0, cancelled: self.reference_handle.finish(receipt) })
+        self.writer.count_first(&draft, found.venue_orders, note)?;
+        let receipt = self.writer.commit(&draft, None, note)?;
+        receipt.outcome.map_err(|why| refusal(why, &self.reader.cached_venue()))?;
+        Ok(Done { index: receipt.stamp.index.0, cancelled: self.writer.finish(receipt) })
     }
 
     fn remark_on(&self, scope: &Scope) -> Option<String> {
         let Scope::Member { target } = scope else { return None };
-        self.reference_handle.in_force().remark_on(gavel_types::Account(target.get()))
+        self.reader.cached_venue().remark_on(gavel_types::Account(target.get()))
     }
 
     fn resolve(&self, venue: &Venue, scope: &Scope) -> Result<Resolved, Problem> {
@@ -252,7 +252,7 @@ impl Service {
                     own.map_or((false, false), |it| (it.killed, it.stopped));
                 (
                     KillScope::Account,
-                    self.reference_handle.firm_id(target)?.0,
+                    self.reader.firm_id(target)?.0,
                     is_killed,
                     Some(is_stopped),
                     None,
@@ -268,7 +268,7 @@ impl Service {
                 let uuid = gavel_config::parse_sessions(std::slice::from_ref(&found.id)).ok();
                 session = uuid
                     .and_then(|mut it| it.pop())
-                    .filter(|_| self.reference_handle.rules().has(Feature::EmergencyControls));
+                    .filter(|_| self.reader.rules().has(Feature::EmergencyControls));
                 (
                     KillScope::Session,
                     found.slot,
@@ -281,7 +281,7 @@ impl Service {
                 let id = self.symbol_named(target)?;
                 let found = venue.symbols.iter().find(|symbol| symbol.id == id.0);
                 let found = found.ok_or_else(|| VenueState::unknown_symbol(&target.to_string()))?;
-                label = format!("instrument {}", self.reference_handle.in_force().label(id));
+                label = format!("instrument {}", self.reader.cached_venue().label(id));
                 (KillScope::Symbol, found.id, found.killed, None, Some(found.orders))
             }
         };

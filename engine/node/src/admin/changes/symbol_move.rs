@@ -34,17 +34,17 @@ impl Service {
         dry_run: bool,
     ) -> Result<Applied, Problem> {
         // Trusting the last sample is safe if it says primary: a deposed primary commits nothing.
-        if !self.reference_handle.is_primary() {
-            self.reference_handle.require_primary()?;
+        if !self.reader.is_primary() {
+            self.writer.require_primary()?;
         }
         // A move that is under way can end under any rules.
         if matches!(asked.step, MoveAction::Freeze | MoveAction::Import) {
-            self.reference_handle.require_supported_rules()?;
+            self.writer.require_supported_rules()?;
         }
         let symbol = SymbolId(asked.symbol);
         let mut changed = false;
         let (mut status, last) = self.move_status(symbol, Consistency::Linearizable)?;
-        let name = self.reference_handle.in_force().label(symbol);
+        let name = self.reader.cached_venue().label(symbol);
         let one =
             |step| vec![MoveCommand::new(symbol, asked.number, step, asked.timeout_ms.into())];
         let commands = match asked.step {
@@ -61,8 +61,7 @@ impl Service {
             MoveAction::Export => Vec::new(),
         };
         if dry_run && asked.step == MoveAction::Freeze {
-            let found =
-                self.reference_handle.query(Query::Symbol(symbol), Consistency::Stale)?.symbol;
+            let found = self.reader.executed(Query::Symbol(symbol), Consistency::Stale)?.symbol;
             if found.is_some_and(|(it, _)| it.product.contract.funding.is_funded()) {
                 return Err(refusal(MoveRefusal::Funded, &commands[0], &name));
             }
@@ -77,7 +76,7 @@ impl Service {
                 Some((at, why)) => return Err(refusal(why, &commands[at], &name)),
             };
         }
-        status.name = self.reference_handle.in_force().name(symbol).map(String::from);
+        status.name = self.reader.cached_venue().name(symbol).map(String::from);
         let summary = format!("Instrument {name} is {} (move {}).", status.state, status.number);
         Ok(Applied { symbol_move: Some(status), ..Applied::new(changed, summary) })
     }
@@ -89,8 +88,8 @@ impl Service {
             return;
         };
         if due <= utc
-            && self.reference_handle.is_primary()
-            && let Ok(mut ring) = self.reference_handle.commands.try_lock()
+            && self.reader.is_primary()
+            && let Ok(mut ring) = self.writer.commands.try_lock()
             && ring.has_room()
         {
             ring.push(Command::move_symbol(&thaw));
@@ -102,7 +101,7 @@ impl Service {
         symbol: SymbolId,
         how: Consistency,
     ) -> Result<(MoveStatus, MoveReceipt), Problem> {
-        let found = self.reference_handle.query(Query::Move(symbol), how)?.symbol_move;
+        let found = self.reader.executed(Query::Move(symbol), how)?.symbol_move;
         let ((state, number), receipt) = found.ok_or_else(old_rules)?;
         Ok((MoveStatus { state: snake_case(&state), number, ..MoveStatus::default() }, receipt))
     }
@@ -116,7 +115,7 @@ impl Service {
     ) -> Result<(MoveStatus, MoveReceipt), Problem> {
         let unconfirmed =
             || Problem::unconfirmed("The step is not committed. It may still take effect.");
-        let mut ring = lock(&self.reference_handle.commands);
+        let mut ring = lock(&self.writer.commands);
         // A clock-based id distinguishes this request from earlier ones that timed out and may
         // still be applied.
         let request_id = (self.clock.now().utc.0 / 1_000) as u32;
@@ -151,12 +150,11 @@ impl Service {
 
     fn export_all(&self, (symbol, number): (SymbolId, u32)) -> Result<Pages, Problem> {
         self.check_firm_positions(symbol)?;
-        let own =
-            self.reference_handle.query(Query::Export(symbol, number), Consistency::Stale)?.number;
+        let own = self.reader.executed(Query::Export(symbol, number), Consistency::Stale)?.number;
         let mut rows = Vec::new();
         let outcome = loop {
             let next = wait_briefly(|| {
-                let queries = &mut *lock(&self.reference_handle.queries);
+                let queries = &mut *lock(&self.reader.queries);
                 queries.doorbell.ring();
                 queries.exported.pop()
             });
@@ -167,9 +165,7 @@ impl Service {
             }
         };
         let freeze = MoveCommand::new(symbol, number, MoveStep::Freeze, 0);
-        outcome.map_err(|why| {
-            refusal(why, &freeze, &self.reference_handle.in_force().label(symbol))
-        })?;
+        outcome.map_err(|why| refusal(why, &freeze, &self.reader.cached_venue().label(symbol)))?;
         let keys: BTreeSet<u64> = rows.iter().filter_map(|row| row.key_id).collect();
         let commands = commands_of(rows, number);
         let owners = Owners::of(&commands);
@@ -195,7 +191,7 @@ impl Service {
         let commands =
             commands.filter(|all| (1..=PAGE_COMMANDS).contains(&all.len())).ok_or_else(invalid)?;
         let is_sent = |name: &str| copy.settings.contains_key(name);
-        Owners::of(&commands).check(&self.reference_handle.in_force(), is_sent)?;
+        Owners::of(&commands).check(&self.reader.cached_venue(), is_sent)?;
         Ok(commands)
     }
 }

@@ -43,7 +43,7 @@ impl Service {
         commands: &[MoveCommand],
         owners: &Owners,
     ) -> Result<BTreeMap<String, String>, Problem> {
-        let mut terms = self.reference_handle.in_force().scoped_terms(symbol, Some(owners));
+        let mut terms = self.reader.cached_venue().scoped_terms(symbol, Some(owners));
         let own = self.own_settings(symbol)?;
         terms.extend(own.as_ref().and_then(product_terms).map(|text| (PRODUCT.into(), text)));
         if !terms.is_empty()
@@ -59,11 +59,7 @@ impl Service {
     }
 
     fn own_settings(&self, symbol: SymbolId) -> Result<Option<SymbolSettings>, Problem> {
-        Ok(self
-            .reference_handle
-            .query(Query::Symbol(symbol), Consistency::Stale)?
-            .symbol
-            .map(|it| it.0))
+        Ok(self.reader.executed(Query::Symbol(symbol), Consistency::Stale)?.symbol.map(|it| it.0))
     }
 
     /// Refuses a copy whose product is not that of this cluster's symbol, which it would take on.
@@ -86,7 +82,7 @@ impl Service {
         keys: &BTreeSet<u64>,
         owners: &Owners,
     ) -> impl Iterator<Item = (String, String)> {
-        let venue = self.reference_handle.in_force();
+        let venue = self.reader.cached_venue();
         let is_named_by_file = Seed::new(&self.start.settings, &[]).has_entry_of(&venue, symbol);
         let calendar = venue.calendar_of(symbol).and_then(|it| it.name.clone());
         let mut names: Vec<_> = keys.iter().map(|id| format!("key {id}")).collect();
@@ -112,10 +108,10 @@ impl Service {
 
     /// Refuses a move that would let a firm's position limit begin again at 0.
     pub(in crate::admin) fn check_firm_positions(&self, symbol: SymbolId) -> Result<(), Problem> {
-        if self.reference_handle.in_force().firm_name(FirmId(1)).is_none() {
+        if self.reader.cached_venue().firm_name(FirmId(1)).is_none() {
             return Ok(());
         }
-        let limited = self.reference_handle.ask(move |machine| {
+        let limited = self.reader.committed(move |machine| {
             let book = machine.machine();
             let mut held = book.counted_positions().filter(|it| it.symbol == symbol && it.net != 0);
             held.find_map(|position| match position.holder {
@@ -141,7 +137,7 @@ impl Service {
         copy: &SymbolCopy,
     ) -> Result<(), Problem> {
         self.compare_product(symbol, copy)?;
-        let mut limits = self.reference_handle.in_force().scoped_terms(symbol, None);
+        let mut limits = self.reader.cached_venue().scoped_terms(symbol, None);
         let is_left = |name: &str| ![ENTRY, PRODUCT, RULES, QUOTE_RULES].contains(&name);
         for (name, there) in copy.settings.iter().filter(|(name, _)| is_left(name)) {
             let here = limits.remove(name).unwrap_or_else(|| self.setting(symbol, name));
@@ -167,8 +163,8 @@ impl Service {
         };
         let entry = serde_json::from_str(text)
             .map_err(|_| Problem::invalid("copy has a damaged entry."))?;
-        let _planning = gavel_api::lock(&self.reference_handle.planning);
-        let venue = self.reference_handle.read_reference_data(Consistency::Stale)?;
+        let _planning = gavel_api::lock(&self.writer.planning);
+        let venue = self.reader.committed_reference_data(Consistency::Stale)?;
         let plan = gavel_venue::arrival(
             &venue,
             SymbolId(asked.symbol),
@@ -179,7 +175,7 @@ impl Service {
         if let Some(change) = plan.changes.first().filter(|_| !dry_run) {
             let note =
                 Note { changes: vec![text.clone()], idempotency: None, ..caller.note(change) };
-            let receipt = self.reference_handle.commit(&plan.draft, Some(venue.revision), &note)?;
+            let receipt = self.writer.commit(&plan.draft, Some(venue.revision), &note)?;
             receipt.outcome.map_err(|why| refusal(why, &venue))?;
         }
         Ok(())
@@ -187,7 +183,7 @@ impl Service {
 
     /// True if the symbol has the hours that the configuration gives it.
     fn follows_hours(&self, symbol: SymbolId) -> bool {
-        let venue = self.reference_handle.in_force();
+        let venue = self.reader.cached_venue();
         let seed = Seed::new(&self.start.settings, &[]);
         venue.settings.is_none() || venue.calendar_of(symbol) == seed.calendar_of(symbol)
     }
@@ -196,7 +192,7 @@ impl Service {
     /// value.
     fn setting(&self, symbol: SymbolId, name: &str) -> String {
         let settings = &self.start.settings;
-        let venue = self.reference_handle.in_force();
+        let venue = self.reader.cached_venue();
         let json = |calendar: &Calendar| serde_json::json!(calendar).to_string();
         let found = match (name, name.strip_prefix(CALENDAR)) {
             ("conventions", _) => {
@@ -220,7 +216,7 @@ impl Service {
     /// The value of the setting named `key ID`: a description of that client key and its firm.
     fn describe_key(&self, name: &str) -> Option<String> {
         let (admitted, venue) =
-            (Arc::clone(&lock(&self.examiner.admitted)), self.reference_handle.in_force());
+            (Arc::clone(&lock(&self.examiner.admitted)), self.reader.cached_venue());
         if !admitted.is_required {
             return Some("not asked for".into());
         }

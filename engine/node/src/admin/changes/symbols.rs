@@ -26,9 +26,9 @@ impl Service {
         name: &str,
         how: Consistency,
     ) -> Result<model::SymbolSettings, Problem> {
-        self.reference_handle.catch_up(how)?;
-        let symbol = self.reference_handle.symbol_id(name)?;
-        let found = self.reference_handle.query(Query::Symbol(symbol), how)?.symbol;
+        self.reader.catch_up(how)?;
+        let symbol = self.reader.symbol_id(name)?;
+        let found = self.reader.executed(Query::Symbol(symbol), how)?.symbol;
         Ok(self.document(&found.ok_or_else(|| VenueState::unknown_symbol(name))?.0))
     }
 
@@ -41,7 +41,7 @@ impl Service {
     ) -> Result<Applied, Problem> {
         let before = self.settings_to_change(name)?;
         let symbol = before.definition.symbol;
-        let venue = self.reference_handle.in_force();
+        let venue = self.reader.cached_venue();
         let PhasePlan { symbol: plan, command, mut remark } =
             gavel_venue::plan_phase(&venue, before, new, self.clock.now().utc)?;
         match (venue.listing(symbol), new.phase) {
@@ -81,7 +81,7 @@ impl Service {
             0
         } else {
             let query = Query::Bands(bands, ranges, before.phase.phase);
-            self.reference_handle.query(query, Consistency::Stale)?.beyond_bands
+            self.reader.executed(query, Consistency::Stale)?.beyond_bands
         };
         let effect = gavel_venue::effect_of_bands(new, orders_beyond)?;
         let is_in_force = |now: &SymbolSettings| {
@@ -96,16 +96,15 @@ impl Service {
 
     /// The committed settings of a symbol that may be changed here.
     fn settings_to_change(&self, name: &str) -> Result<SymbolSettings, Problem> {
-        let symbol = self.reference_handle.symbol_id(name)?;
-        self.reference_handle.require_primary()?;
-        self.reference_handle.require_supported_rules()?;
-        self.reference_handle.catch_up(Consistency::Linearizable)?;
-        match self.reference_handle.query(Query::Symbol(symbol), Consistency::Linearizable)?.symbol
-        {
+        let symbol = self.reader.symbol_id(name)?;
+        self.writer.require_primary()?;
+        self.writer.require_supported_rules()?;
+        self.reader.catch_up(Consistency::Linearizable)?;
+        match self.reader.executed(Query::Symbol(symbol), Consistency::Linearizable)?.symbol {
             None => Err(VenueState::unknown_symbol(name)),
             Some((settings, MoveState::Open)) => Ok(settings),
             Some((_, state)) => {
-                let symbol = self.reference_handle.in_force().label(symbol);
+                let symbol = self.reader.cached_venue().label(symbol);
                 let state = snake_case(&state);
                 let detail = format!("Instrument {symbol} is {state} by a move between clusters.");
                 Err(Problem::conflict("symbol_moved", detail))
@@ -134,16 +133,15 @@ impl Service {
                 changes: vec![serde_json::json!(asked).to_string()],
                 ..caller.note(summary(&asked))
             };
-            let receipt = self.reference_handle.commit(&plan.draft, None, &note)?;
-            receipt.outcome.map_err(|why| refusal(why, &self.reference_handle.in_force()))?;
-            is_finished = self.reference_handle.finish(receipt).is_some();
-            let answer =
-                self.reference_handle.query(Query::Symbol(symbol), Consistency::Linearizable)?;
+            let receipt = self.writer.commit(&plan.draft, None, &note)?;
+            receipt.outcome.map_err(|why| refusal(why, &self.reader.cached_venue()))?;
+            is_finished = self.writer.finish(receipt).is_some();
+            let answer = self.reader.executed(Query::Symbol(symbol), Consistency::Linearizable)?;
             let now = answer.symbol.map(|(settings, _)| settings).filter(is_in_force);
             // If the book has not finished the change yet, the settings need not show it. Answer
             // with the requested settings then.
             after = now.or((!is_finished).then_some(after)).ok_or_else(|| {
-                let symbol = self.reference_handle.in_force().label(symbol);
+                let symbol = self.reader.cached_venue().label(symbol);
                 let symbol = gavel_api::shell_word(&symbol);
                 Problem::unconfirmed(format!(
                     "The command is logged, but an order or another change came between, and it is \
@@ -162,7 +160,7 @@ impl Service {
         let mut bands = Bands::from(gavel_venue::shown_bands(settings));
         bands.action.get_or_insert(model::BandAction::Reject);
         let has_product = settings.product != Product::default();
-        let venue = self.reference_handle.in_force();
+        let venue = self.reader.cached_venue();
         model::SymbolSettings {
             id: rules.symbol.0,
             name: venue.name(rules.symbol).map(String::from),

@@ -22,9 +22,9 @@ impl Service {
         transfers: &[Transfer],
         continues: Option<&str>,
     ) -> Result<(String, Vec<TransferOutcome>), Problem> {
-        self.reference_handle.catch_up(Consistency::Linearizable)?;
+        self.reader.catch_up(Consistency::Linearizable)?;
         // A fill may be answered before its commit, which the shadow follows.
-        self.reference_handle.query(Query::Position, Consistency::Linearizable)?;
+        self.reader.executed(Query::Position, Consistency::Linearizable)?;
         let mut dry_run = TransferDryRun::default();
         if let Some(name) = continues {
             let kept = lock(&self.dry_runs).extract_if(.., |it| it.0 == name).next();
@@ -33,7 +33,7 @@ impl Service {
             dry_run = kept.ok_or_else(|| Problem::conflict("expired", detail))?.2;
         }
         let transfers = transfers.to_vec();
-        let (dry_run, outcomes) = self.reference_handle.ask(move |machine| {
+        let (dry_run, outcomes) = self.reader.committed(move |machine| {
             let outcomes = transfers.iter().map(|it| match machine.admit_transfer(it, true) {
                 Ok(admitted) => dry_run.transfer(machine.machine(), &admitted),
                 Err(voided) => voided,

@@ -61,8 +61,7 @@ impl Service {
         records: &mut HashMap<Id, Option<TransferRecord>>,
         numbers: &HashMap<Id, Id>,
     ) -> Option<bool> {
-        let read =
-            self.reference_handle.ask_with_trades(|it, stored| (it.applied(), stored.cloned()));
+        let read = self.reader.committed_with_trades(|it, stored| (it.applied(), stored.cloned()));
         let (applied, stored) = read.ok()?;
         let mut store = self.trade_store(stored).ok()?;
         let mut lacking = records.len();

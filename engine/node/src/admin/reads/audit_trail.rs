@@ -14,8 +14,8 @@ impl Service {
         after: Option<u64>,
         how: Consistency,
     ) -> Result<VenueAudit, Problem> {
-        let venue = self.reference_handle.read_reference_data(how)?;
-        let (entries, first, last) = self.reference_handle.ask(move |machine| {
+        let venue = self.reader.committed_reference_data(how)?;
+        let (entries, first, last) = self.reader.committed(move |machine| {
             let reference_data = machine.reference_data();
             let last = machine.reference_data().revision();
             // Dropped entries leave gaps in the numbers, so find the newest entries by counting.

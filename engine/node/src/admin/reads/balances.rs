@@ -25,10 +25,10 @@ impl Service {
             let detail = "This node no longer has the rest of that listing. Begin it again.";
             kept.map(|(_, _, rest)| rest).ok_or_else(|| Problem::conflict("expired", detail))?
         } else {
-            self.reference_handle.catch_up(consistency)?;
+            self.reader.catch_up(consistency)?;
             // A fill may be answered before its commit, which the shadow follows.
-            self.reference_handle.query(Query::Position, consistency)?;
-            (self.reference_handle.ask(move |machine| Sheet::of(machine, &filter))??.sorted(), 0)
+            self.reader.executed(Query::Position, consistency)?;
+            (self.reader.committed(move |machine| Sheet::of(machine, &filter))??.sorted(), 0)
         };
         let end = sheet.rows().min(first + limit);
         let next = (end < sheet.rows()).then(|| format!("{}_{end}", self.clock.now().utc.0));

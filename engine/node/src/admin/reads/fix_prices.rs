@@ -28,9 +28,9 @@ impl Service {
         symbols: Vec<u32>,
         with_trades: bool,
     ) -> Result<FixPrices, Problem> {
-        self.reference_handle.catch_up(Consistency::Linearizable)?;
+        self.reader.catch_up(Consistency::Linearizable)?;
         let (mut prices, stored) =
-            self.reference_handle.ask_within(SHADOW_WAIT, move |machine, stored| {
+            self.reader.committed_within(SHADOW_WAIT, move |machine, stored| {
                 let known = symbols.iter().filter_map(|id| prices_of(machine, SymbolId(*id)));
                 let positions = feed_positions(machine);
                 let prices = FixPrices { instruments: known.collect(), positions };

@@ -61,10 +61,10 @@ impl Service {
         &self,
         how: Consistency,
     ) -> Result<FixSessions, Problem> {
-        self.reference_handle.catch_up(how)?;
-        let symbols = Arc::clone(&self.reference_handle.configured);
+        self.reader.catch_up(how)?;
+        let symbols = Arc::clone(&self.reader.configured);
         let now = self.clock.now().utc;
-        self.reference_handle.ask(move |machine| {
+        self.reader.committed(move |machine| {
             let venue = VenueState::of(machine, &symbols);
             let known = machine.sessions().iter().filter_map(|it| it.uuid.fix_id());
             let ids: BTreeSet<_> = known.chain(venue.fix.keys().copied()).collect();
@@ -76,7 +76,7 @@ impl Service {
     }
 
     pub(in crate::admin) fn read_closed_fix_sessions(&self) -> Result<Vec<String>, Problem> {
-        let ids = self.reference_handle.closed_fix_sessions(CHANGE_TIMEOUT)?;
+        let ids = self.reader.closed_fix_sessions(CHANGE_TIMEOUT)?;
         Ok(ids.into_iter().map(|id| SessionUuid::of_fix(id).to_string()).collect())
     }
 
@@ -85,15 +85,15 @@ impl Service {
         known: Option<u64>,
         how: Consistency,
     ) -> Result<FixTable, Problem> {
-        let mut venue = self.reference_handle.in_force();
+        let mut venue = self.reader.cached_venue();
         if how != Consistency::Stale {
-            self.reference_handle.catch_up(how)?;
+            self.reader.catch_up(how)?;
             if self.last_change().is_none_or(|it| it > venue.revision) {
-                venue = self.reference_handle.read_in_force(Consistency::Stale)?;
+                venue = self.reader.committed_venue(Consistency::Stale)?;
             }
         }
         if venue.settings.is_none() {
-            self.reference_handle.read_reference_data(Consistency::Linearizable)?;
+            self.reader.committed_reference_data(Consistency::Linearizable)?;
             return Err(Problem::conflict("busy", "The venue is not founded yet."));
         }
         // Until a rollback is noted, revisions are used again. Adding the revision's time keeps a
@@ -105,7 +105,7 @@ impl Service {
             });
             sessions.collect()
         });
-        let fingerprint = self.reference_handle.start.identity.fingerprint();
+        let fingerprint = self.reader.start.identity.fingerprint();
         Ok(FixTable {
             revision,
             requires_keys: venue.requires_keys(),
@@ -116,8 +116,8 @@ impl Service {
     }
 
     pub(in crate::admin) fn read_fix_feed(&self) -> Result<FixFeed, Problem> {
-        self.reference_handle.catch_up(Consistency::Linearizable)?;
-        self.reference_handle.ask_within(SHADOW_WAIT, |machine, _| FixFeed {
+        self.reader.catch_up(Consistency::Linearizable)?;
+        self.reader.committed_within(SHADOW_WAIT, |machine, _| FixFeed {
             is_upgraded: machine.regime().rules.has(Feature::CompleteMarketData),
             is_whole: !machine.feed_is_catching_up(),
             positions: feed_positions(machine),
@@ -129,7 +129,7 @@ impl Service {
     pub(in crate::admin) fn read_rollback(&self) -> Result<Option<FixRollback>, Problem> {
         let known = lock(&self.rollback).clone();
         let asked =
-            self.reference_handle.ask_within(REVISION_WAIT, |machine, _| newest_rollback(machine));
+            self.reader.committed_within(REVISION_WAIT, |machine, _| newest_rollback(machine));
         let newest = match (asked, known) {
             (Ok(newest), _) => newest,
             (Err(_), Some(known)) => return Ok(known),
@@ -141,13 +141,13 @@ impl Service {
     /// The newest rollback for the first request. A shadow that lags knows it too, unless the terms
     /// show one in the part of the log that it has yet to read.
     fn first_rollback(&self) -> Result<Option<FixRollback>, Problem> {
-        let term = Term(self.reference_handle.replication().term);
-        let older = self.reference_handle.ask_after(Index(0), SHADOW_WAIT, move |state| {
+        let term = Term(self.reader.replication().term);
+        let older = self.reader.shadow_at(Index(0), SHADOW_WAIT, move |state| {
             let reached = state.machine().term_runs().last()?.term;
             (reached <= term && !term.is_of_other_history(reached))
                 .then(|| newest_rollback(state.machine()))
         })?;
-        let newest = || self.reference_handle.ask_within(SHADOW_WAIT, |it, _| newest_rollback(it));
+        let newest = || self.reader.committed_within(SHADOW_WAIT, |it, _| newest_rollback(it));
         older.map_or_else(newest, Ok)
     }
 
@@ -155,7 +155,7 @@ impl Service {
     /// so if the shadow is busy it is taken from the counters that the executor publishes next.
     fn last_change(&self) -> Option<u64> {
         let asked =
-            self.reference_handle.ask_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
+            self.reader.committed_within(REVISION_WAIT, |machine, _| machine.changed_at().1);
         asked.ok().or_else(|| {
             let since = self.examiner.await_samples();
             let monitor = self.examiner.monitor();
@@ -204,16 +204,16 @@ impl Service {
         name: &str,
         from: &FillsFrom,
     ) -> Result<FixFills, Problem> {
-        self.reference_handle.refuse_if_superseded()?;
+        self.reader.refuse_if_superseded()?;
         let (id, firm) =
-            self.reference_handle.in_force().fix_session(name).map(|(id, it)| (id, it.firm))?;
+            self.reader.cached_venue().fix_session(name).map(|(id, it)| (id, it.firm))?;
         let at = if let FillsFrom::DayAt(at) = from { Nanos(*at) } else { self.clock.now().utc };
         // A drop copy without a firm covers the whole venue.
         let firm = (firm != FirmId::NONE).then_some(firm);
         let wants_day = !matches!(from, FillsFrom::After(..));
         let (until, (sessions, foreign), days, (stored, is_fetching)) = self
-            .reference_handle
-            .ask_stores(SHADOW_WAIT, move |state| {
+            .reader
+            .committed_stores(SHADOW_WAIT, move |state| {
                 let machine = state.machine();
                 // Refuse a disabled or removed session, whose gateway may not know of that yet.
                 machine
@@ -294,7 +294,7 @@ impl Service {
         bytes: usize,
         wait: Duration,
     ) -> Result<Vec<u8>, Problem> {
-        self.reference_handle.ask_stores(wait, move |state| {
+        self.reader.committed_stores(wait, move |state| {
             let slot = state.machine().slot(&uuid);
             let mut frames = vec![];
             while frames.len() < bytes

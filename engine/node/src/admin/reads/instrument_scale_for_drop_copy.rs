@@ -29,30 +29,24 @@ impl Service {
         }
         let ids: BTreeSet<_> = symbols.iter().map(|it| it.0).collect();
         let (mut ended, names) = (lock(&self.ended_units).clone(), Arc::clone(&self.symbol_names));
-        let (mut ended, entries, present) =
-            self.reference_handle.ask_stores(wait, move |state| {
-                let machine = state.machine();
-                let history = machine.rollbacks().last().map(|it| it.name);
-                if history != ended.read_to.0 {
-                    ended = EndedUnits::default();
-                }
-                let reference_data = machine.reference_data();
-                let after = ended.read_to.1;
-                ended.read_to = (history, reference_data.revision().max(after));
-                let entries = (after < reference_data.revision())
-                    .then(|| Vec::from_iter(reference_data.audit(after)));
-                let present = symbols.into_iter().filter_map(|symbol| {
-                    let qty_scale = machine.machine().symbol_state(symbol)?.definition.qty_scale;
-                    let name = names.of(machine, symbol).as_str().into();
-                    Some(PastUnits {
-                        symbol: symbol.0,
-                        until: machine.applied().0,
-                        name,
-                        qty_scale,
-                    })
-                });
-                (ended, entries.unwrap_or_default(), Vec::from_iter(present))
-            })?;
+        let (mut ended, entries, present) = self.reader.committed_stores(wait, move |state| {
+            let machine = state.machine();
+            let history = machine.rollbacks().last().map(|it| it.name);
+            if history != ended.read_to.0 {
+                ended = EndedUnits::default();
+            }
+            let reference_data = machine.reference_data();
+            let after = ended.read_to.1;
+            ended.read_to = (history, reference_data.revision().max(after));
+            let entries = (after < reference_data.revision())
+                .then(|| Vec::from_iter(reference_data.audit(after)));
+            let present = symbols.into_iter().filter_map(|symbol| {
+                let qty_scale = machine.machine().symbol_state(symbol)?.definition.qty_scale;
+                let name = names.of(machine, symbol).as_str().into();
+                Some(PastUnits { symbol: symbol.0, until: machine.applied().0, name, qty_scale })
+            });
+            (ended, entries.unwrap_or_default(), Vec::from_iter(present))
+        })?;
         for entry in entries {
             let (AuditCause::Change(bytes), until) = (entry.cause, entry.stamp.index.0) else {
                 continue;

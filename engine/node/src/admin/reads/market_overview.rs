@@ -30,9 +30,8 @@ const NO_LEVEL: MdLevel = MdLevel { price: Price(0), qty: Qty(0) };
 impl Service {
     pub(in crate::admin) fn read_exposure(&self, query: &ListQuery) -> Result<Exposure, Problem> {
         let names = Arc::clone(&self.symbol_names);
-        let (index, mut firms) = self
-            .reference_handle
-            .ask(move |machine| (machine.applied(), firms(machine, &names)))?;
+        let (index, mut firms) =
+            self.reader.committed(move |machine| (machine.applied(), firms(machine, &names)))?;
         firms.retain(|firm| query.matches(&firm.name));
         let is_blocked = |firm: &FirmExposure| firm.killed || firm.stopped;
         firms.sort_by(|a, b| {

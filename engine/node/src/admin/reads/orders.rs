@@ -17,9 +17,9 @@ impl Service {
         depth: u8,
         how: Consistency,
     ) -> Result<model::Book, Problem> {
-        self.reference_handle.catch_up(how)?;
-        let SymbolId(symbol) = self.reference_handle.symbol_id(name)?;
-        let answer = self.reference_handle.query(Query::Book(SymbolId(symbol), depth), how)?;
+        self.reader.catch_up(how)?;
+        let SymbolId(symbol) = self.reader.symbol_id(name)?;
+        let answer = self.reader.executed(Query::Book(SymbolId(symbol), depth), how)?;
         let qty_scale = self.qty_scale(SymbolId(symbol))?;
         let level = |level: &MdLevel| Level {
             price: price(level.price),
@@ -28,7 +28,7 @@ impl Service {
         };
         let sides = answer.sides.ok_or_else(|| VenueState::unknown_symbol(name))?;
         let [bids, asks] = sides.map(|(levels, count)| levels[..count].iter().map(level).collect());
-        let name = self.reference_handle.in_force().name(SymbolId(symbol)).map(String::from);
+        let name = self.reader.cached_venue().name(SymbolId(symbol)).map(String::from);
         Ok(model::Book { index: answer.index.0, symbol, name, qty_scale, bids, asks })
     }
 
@@ -49,13 +49,13 @@ impl Service {
             Ok(uuid) => Owner::Uuid(uuid),
             _ => Owner::Slot(SessionSlot(session.parse().map_err(|_| unknown())?)),
         };
-        self.reference_handle.catch_up(how)?;
+        self.reader.catch_up(how)?;
         // Plain digits are the node's own number, also where that stands for a text.
         let digits = cl_ord_id.parse().ok().map(ClOrdId);
         let of_text = number_of(cl_ord_id.as_bytes());
         let is_plain = digits.is_some_and(|it| it.to_string() == cl_ord_id);
         let is_text = digits != Some(of_text) && self.is_fix(owner)?;
-        let ask = |number| self.reference_handle.query(Query::Order(owner, number), how);
+        let ask = |number| self.reader.executed(Query::Order(owner, number), how);
         let no_text = || Problem::not_found("Only a FIX session's ClOrdID can be a text.");
         let mut answer = ask(if is_text { of_text } else { digits.ok_or_else(no_text)? })?;
         if let Some(number) = digits.filter(|_| is_text && is_plain && answer.order.is_none()) {
@@ -71,7 +71,7 @@ impl Service {
             cl_ord_id: order.cl_ord_id.0,
             fix_cl_ord_id: (is_text && order.cl_ord_id == of_text).then(|| cl_ord_id.into()),
             symbol: order.symbol.0,
-            name: self.reference_handle.in_force().name(order.symbol).map(String::from),
+            name: self.reader.cached_venue().name(order.symbol).map(String::from),
             side: snake_case(&order.side),
             status: snake_case(&order.ord_status),
             price: (order.price != Price::NULL).then(|| price(order.price)),
@@ -86,15 +86,15 @@ impl Service {
     }
 
     pub(in crate::admin) fn read_sessions(&self, how: Consistency) -> Result<Sessions, Problem> {
-        self.reference_handle.catch_up(how)?;
-        let sessions = self.reference_handle.read_tables(Selection::Sessions)?.sessions;
-        self.reference_handle.query(Query::Position, how).map(|_| Sessions { sessions })
+        self.reader.catch_up(how)?;
+        let sessions = self.reader.read_tables(Selection::Sessions)?.sessions;
+        self.reader.executed(Query::Position, how).map(|_| Sessions { sessions })
     }
 
     fn is_fix(&self, owner: Owner) -> Result<bool, Problem> {
         match owner {
             Owner::Uuid(uuid) => Ok(uuid.fix_id().is_some()),
-            Owner::Slot(slot) => self.reference_handle.ask(move |machine| {
+            Owner::Slot(slot) => self.reader.committed(move |machine| {
                 machine.sessions().get(slot.0 as usize).is_some_and(|it| it.uuid.fix_id().is_some())
             }),
         }
@@ -102,7 +102,7 @@ impl Service {
 
     /// The decimals of an instrument's quantities; `None` if the book no longer defines it.
     fn qty_scale(&self, symbol: SymbolId) -> Result<Option<u8>, Problem> {
-        let found = self.reference_handle.query(Query::Symbol(symbol), Consistency::Stale)?.symbol;
+        let found = self.reader.executed(Query::Symbol(symbol), Consistency::Stale)?.symbol;
         Ok(found.map(|(settings, _)| settings.definition.qty_scale))
     }
 }

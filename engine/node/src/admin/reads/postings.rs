@@ -25,7 +25,7 @@ impl Service {
         let asked = query.clone();
         let names = Arc::clone(&self.symbol_names);
         let (selection, stored, rollbacks) =
-            self.reference_handle.ask_with_trades(move |machine, stored| {
+            self.reader.committed_with_trades(move |machine, stored| {
                 (
                     select(machine, &names, &asked, now),
                     stored.cloned(),

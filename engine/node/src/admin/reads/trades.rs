@@ -74,16 +74,16 @@ impl Service {
     pub(in crate::admin) fn report_damage(&self, missing: &[Missing]) {
         let damaged = missing.iter().filter(|it| it.damage.is_some());
         let places: Vec<Cursor> = damaged.map(|it| it.gap.from).collect();
-        if !places.is_empty() && self.reference_handle.replicator.is_some() {
+        if !places.is_empty() && self.reader.replicator.is_some() {
             // The check begins a repair. If the shadow is busy, scrubbing does so later.
-            let _ = self.reference_handle.ask_stores(SHADOW_WAIT, move |state| {
+            let _ = self.reader.committed_stores(SHADOW_WAIT, move |state| {
                 places.into_iter().for_each(|place| state.check_trades(place));
             });
         }
     }
 
     fn is_witness(&self) -> bool {
-        let status = self.reference_handle.replicator.as_ref().and_then(|it| it.status());
+        let status = self.reader.replicator.as_ref().and_then(|it| it.status());
         status.is_some_and(|status| {
             status.members.iter().any(|it| it.node == status.node && it.is(ClusterRole::Witness))
         })
@@ -102,7 +102,7 @@ impl Service {
         let mut query = query.clone();
         let earlier = if query.from.is_some() { query.after.take() } else { None };
         let query = &query;
-        self.reference_handle.catch_up(query.consistency)?;
+        self.reader.catch_up(query.consistency)?;
         let at = query.at_ns.map_or_else(|| self.clock.now().utc, Nanos);
         if matches!(export, Export::Postings | Export::Transfers) {
             return self.export_ledger(export, query, at);
@@ -172,7 +172,7 @@ impl Service {
     /// Has the shadow resolve the query's names and days, and copy the trade store's index.
     fn export_source(&self, query: TradeQuery, at: Nanos) -> Result<ExportSource, Problem> {
         let names = Arc::clone(&self.symbol_names);
-        self.reference_handle.ask_stores(CHANGE_TIMEOUT, move |state| {
+        self.reader.committed_stores(CHANGE_TIMEOUT, move |state| {
             let machine = state.machine();
             let selection = select(machine, &names, &query, at)?;
             let whole_from_day = first_needed_day(machine, &selection, &query, at);

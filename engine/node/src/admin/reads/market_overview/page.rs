@@ -54,7 +54,7 @@ impl Service {
         let now = self.clock.now().utc;
         let names = Arc::clone(&self.symbol_names);
         let (index, all, days, splits, stored) =
-            self.reference_handle.ask_with_trades(move |machine, stored| {
+            self.reader.committed_with_trades(move |machine, stored| {
                 let all: Vec<_> =
                     (0..).map_while(|nth| Entry::read(machine, &names, nth)).collect();
                 let splits = Splits::of(machine.reference_data(), machine.applied());
@@ -82,7 +82,7 @@ impl Service {
         let depth_of = query.depth_of.clone();
         let wanted = Wanted { now, page, depth_of, calendars: calendars(&all) };
         let traded: Vec<_> = latest.iter().map(|it| it.symbol).collect();
-        let (market, decimals) = self.reference_handle.ask(move |machine| {
+        let (market, decimals) = self.reader.committed(move |machine| {
             let of = |symbol| {
                 Some((symbol, price_decimals(&machine.machine().symbol_settings(symbol)?)))
             };

@@ -1,30 +1,22 @@
-//! A node's handle for reading and changing the venue's reference data. The *sync thread* is the
-//! thread that syncs the reference data with the node's files, one *round* at a time. The *monitor*
-//! holds the newest *samples*, the figures that the hot agents publish.
+//! What the sync thread and the handlers of the admin API share to change the venue. The *sync
+//! thread* syncs the reference data with the node's files, one *round* at a time.
 //!
-//! Invariants: every wait has a deadline; the monitor is not locked while waiting.
+//! Invariants: every wait has a deadline.
+//! Not here: logging a change (commit_change.rs); reading the state (reader.rs).
 
 use super::configured_reference_data::{Files, Found};
 use super::control_ring::ControlRing;
-use super::shadow_query_server::Asker;
-use super::table_freshness::Freshness;
+use super::reader::StateReader;
 use crate::cluster::replicator_handle::ReplicatorHandle;
-use crate::observe::Examiner;
 use crate::observe::api_conversions::not_primary;
-use crate::observe::executor_queries::Queries;
-use crate::observe::metrics_collector::Monitor;
 use crate::poll_with_deadline::CHANGE_TIMEOUT;
-use crate::start::Start;
-use gavel_api::model::Replication;
 use gavel_api::{Problem, lock};
-use gavel_contract::{SessionKey, SymbolSpec};
-use gavel_io::clock::SystemClock;
-use gavel_link::Watermark;
+use gavel_contract::SessionKey;
 use gavel_pipeline::Handles;
 use gavel_types::RulesVersion;
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Sender, channel};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 /// Longest wait for a round of the sync thread. The main thread waits too, so this must be shorter
@@ -39,86 +31,49 @@ pub(crate) struct Request {
     pub(crate) done: Sender<Result<(), Problem>>,
 }
 
-/// What the sync thread and the handlers of the admin API share.
-pub(crate) struct ReferenceDataHandle {
-    pub(crate) start: Start,
-    pub(crate) examiner: Arc<Examiner>,
-    /// The handle for requests to the replicator; `None` on a single node.
-    pub(crate) replicator: Option<Arc<ReplicatorHandle>>,
-    pub(crate) clock: SystemClock,
+pub(crate) struct VenueWriter {
+    pub(crate) reader: Arc<StateReader>,
     pub(crate) commands: Mutex<ControlRing>,
     /// Held from drafting a change to its commit, so that no other draft makes it out of date.
     pub(crate) planning: Mutex<()>,
     /// Held while transfers are logged and their outcomes read. It has the next free tag.
     pub(super) transferring: Mutex<u64>,
-    pub(super) asker: Asker,
-    pub(super) freshness: Freshness,
-    pub(crate) queries: Arc<Mutex<Queries>>,
-    pub(crate) applied: Watermark,
-    pub(crate) commit: Watermark,
-    /// The `[[symbol]]` entries of the configuration.
-    pub(crate) configured: Arc<[SymbolSpec]>,
     pub(crate) files: Mutex<Files>,
     keeper: Sender<Request>,
     /// The admin URL of each member that has been the primary.
     pub(super) admin_urls: Mutex<BTreeMap<u8, String>>,
     /// The logged changes that had an Idempotency-Key, and the term in which they were read.
     pub(super) keyed: Mutex<(Option<u64>, super::audit_trail::Keyed)>,
-    /// Set once [`Self::has_been_in_use`] has been true.
-    pub(super) is_in_use: std::sync::atomic::AtomicBool,
 }
 
-impl ReferenceDataHandle {
+impl VenueWriter {
     /// Takes the control ring from `handles`.
-    pub(crate) fn new(
-        (examiner, replicator): (Arc<Examiner>, Option<Arc<ReplicatorHandle>>),
+    pub(super) fn new(
+        reader: Arc<StateReader>,
         handles: &mut Handles,
-        (asker, keeper): (Asker, Sender<Request>),
+        keeper: Sender<Request>,
         found: Found,
     ) -> Self {
-        *lock(&examiner.in_force) = Arc::new(found.venue);
-        *lock(&examiner.admitted) = found.admitted;
-        let (clock, queries) = {
-            let readers = &examiner.monitor().readers;
-            (readers.clock.clone(), Arc::clone(&readers.queries))
-        };
+        *lock(&reader.examiner.in_force) = Arc::new(found.venue);
+        *lock(&reader.examiner.admitted) = found.admitted;
         let control = std::mem::replace(&mut handles.control, gavel_link::ring(1).0);
         Self {
-            start: examiner.start.clone(),
-            configured: examiner.start.settings.plan.book.symbols.as_slice().into(),
-            examiner,
-            replicator,
-            clock,
+            reader,
             commands: Mutex::new(ControlRing(control)),
             planning: Mutex::default(),
             transferring: Mutex::default(),
-            asker,
-            freshness: Freshness::default(),
-            queries,
-            applied: handles.applied.clone(),
-            commit: handles.commit.clone(),
             files: Mutex::new(found.files),
             keeper,
-            is_in_use: false.into(),
             admin_urls: Mutex::new(found.admin_urls),
             keyed: Mutex::default(),
         }
-    }
-
-    /// Locks the monitor and drains all pending samples into it.
-    pub(crate) fn monitor(&self) -> MutexGuard<'_, Monitor> {
-        self.examiner.monitor()
-    }
-
-    pub(crate) fn replication(&self) -> Replication {
-        self.examiner.replication()
     }
 
     pub(crate) fn require_primary(&self) -> Result<(), Problem> {
         if self.is_still_primary() {
             return Ok(());
         }
-        let view = self.replication();
+        let view = self.reader.replication();
         if view.primary {
             return Ok(());
         }
@@ -135,19 +90,14 @@ impl ReferenceDataHandle {
     /// True if the next samples could show no other role, term or matching rules than the last. An
     /// emergency control then need not wait for them.
     fn is_still_primary(&self) -> bool {
-        let view = self.monitor().replication(&self.start);
+        let view = self.reader.monitor().replication(&self.reader.start);
         let serves = |replicator: &Arc<ReplicatorHandle>| {
             replicator.status().is_some_and(|now| now.primary && now.term == view.term)
         };
         view.primary
-            && self.rules() == RulesVersion::CURRENT
-            && self.has_reference_data()
-            && self.replicator.as_ref().is_none_or(serves)
-    }
-
-    /// Whether this node was the primary at the last sample.
-    pub(crate) fn is_primary(&self) -> bool {
-        self.monitor().replication(&self.start).primary
+            && self.reader.rules() == RulesVersion::CURRENT
+            && self.reader.has_reference_data()
+            && self.reader.replicator.as_ref().is_none_or(serves)
     }
 
     /// Waits for a round of the sync thread. `keys` are those of the key file, if it was read
