@@ -1,11 +1,11 @@
 //! The one way to read the venue's state. A method's name says how fresh its answer is.
 //!
-//! | methods | read | wait for | file |
-//! |---|---|---|---|
-//! | `cached_venue` | this node's copy of the reference data, a moment old | nothing | reference_data_cache.rs |
-//! | `is_primary`, `rules` | the hot agents' last samples | nothing | here |
-//! | `executed` | one row of the executor's state | its next turn | linearizable_reads.rs |
-//! | `committed`, `committed_*` | all that this node knows to be committed | the shadow | shadow_queries.rs |
+//! | methods | read | wait for |
+//! |---|---|---|
+//! | `cached_venue` | this node's copy of the reference data, a moment old | nothing |
+//! | `is_primary`, `rules` | the hot agents' last samples | nothing |
+//! | `executed` | one row of the executor's state | its next turn |
+//! | `committed`, `committed_*` | all that this node knows to be committed | the shadow |
 //!
 //! After `catch_up`, the last two show all that any node has acknowledged.
 //!
