@@ -38,6 +38,8 @@ struct Writing {
     had_deadline: bool,
     /// The last send was not taken whole, so the next seals only one record.
     was_full: bool,
+    /// The newest connection in plain text whose transport has taken only a part of a send.
+    cut_short: ConnId,
     /// `None` during the handshake.
     keys: Option<Keys>,
     record: [u8; RECORD_BYTES],
@@ -190,6 +192,10 @@ impl<E: Egress> TlsEgress<E> {
 
     fn take_output(&mut self, output: Output) {
         match output {
+            // A client skips whole frames that come before the handshake, but not a part of one.
+            Output::Bytes { conn, .. } if self.writings[slot_of(conn)].cut_short == conn => {
+                self.port.finish(conn);
+            }
             Output::Bytes { conn, count, bytes } => {
                 self.secured[slot_of(conn)] = conn;
                 self.writings[slot_of(conn)] = Writing::new();
@@ -213,6 +219,7 @@ impl Writing {
             holds_byte: false,
             had_deadline: false,
             was_full: false,
+            cut_short: ConnId::NONE,
             keys: None,
             record,
         }
@@ -263,10 +270,13 @@ impl<E: Egress> Egress for TlsEgress<E> {
     #[inline(always)]
     fn send(&mut self, conn: ConnId, bytes: &[u8], not_after: Deadline) -> Sent {
         if self.is_secured(conn) {
-            self.send_records(conn, bytes, not_after)
-        } else {
-            self.port.send(conn, bytes, not_after)
+            return self.send_records(conn, bytes, not_after);
         }
+        let sent = self.port.send(conn, bytes, not_after);
+        if matches!(sent, Sent::Bytes(count) if count < bytes.len()) {
+            self.writings[slot_of(conn)].cut_short = conn;
+        }
+        sent
     }
 
     #[inline]

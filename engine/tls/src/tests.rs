@@ -452,6 +452,19 @@ fn nothing_is_sent_in_plain_text_once_a_handshake_has_begun() {
 }
 
 #[test]
+fn no_handshake_is_sent_into_the_middle_of_a_plain_frame() {
+    let mut port = Port::new(1);
+    let mut client = Client::new(FIRST);
+    port.arrive(FIRST, &client.records(), Nanos(1));
+    port.read(&mut client);
+    port.set_room(FIRST, Some(3));
+    assert_eq!(port.egress.send(FIRST, b"\0frame", Deadline::Never), Sent::Bytes(3));
+    port.set_room(FIRST, None);
+    while port.egress.take_news() > 0 {}
+    assert_eq!(port.wire.0.borrow()[slot_of(FIRST)].outgoing, b"\0fr");
+}
+
+#[test]
 fn a_connection_gets_its_slots_buffer_back_from_an_abandoned_handshake() {
     let mut port = Port::new(1);
     port.arrive(FIRST, &Client::new(FIRST).records(), Nanos(1));
