@@ -123,8 +123,9 @@ impl<P: Ingress> Handler<P> {
     /// checked that the ring has space.
     #[cold]
     pub(super) fn dismiss(&mut self, conn: &mut Conn, close: Close, now: Nanos) {
-        // A connection that is closing for another reason gets that reason, not a redirect.
-        let is_redirected = close == NOT_LEADING;
+        // A connection that is closing for another reason gets that reason, not a redirect. So
+        // does one that has sent no logon.
+        let is_redirected = close == NOT_LEADING && conn.version != 0;
         let leader = self.leader_state.leader.filter(|_| is_redirected);
         let may_learn_leader = leader.is_none() && now < self.leader_state.redirect_until;
         if is_redirected && may_learn_leader && !self.is_stopping {

@@ -74,6 +74,16 @@ fn clients_are_terminated_if_an_election_takes_too_long() {
 }
 
 #[test]
+fn a_connection_without_a_logon_is_terminated_and_not_redirected() {
+    let (mut rig, _) = trading();
+    let silent = rig.net.connect(1);
+    rig.settle();
+    rig.hear_of(3, 2);
+    rig.settle();
+    assert_eq!(rig.net.heard(silent), [TERMINATED]);
+}
+
+#[test]
 fn a_reelected_leader_redirects_its_clients_to_itself() {
     let (mut rig, conn) = trading();
     rig.follow(3);
