@@ -14,7 +14,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::sync::Semaphore;
 
-/// Most reads that run at once in each of three queues: for quick reads, slow reads and FIX Logons.
+/// Most reads that run at once in each of four queues: for usual reads, slow reads, FIX Logons
+/// and the status that `gavel cluster` asks for.
 pub(crate) const READERS_MAX: usize = 4;
 
 /// Most stops (changes that take a right away) that run at once in each of three queues, or lanes:
@@ -30,6 +31,8 @@ pub(crate) struct Api {
     pub(crate) changes: Arc<Changes>,
     pub(crate) readers: Arc<Semaphore>,
     pub(crate) slow_readers: Arc<Semaphore>,
+    /// The lane of `quick=true`. In an outage, usual reads hold their lane until they time out.
+    pub(crate) quick_readers: Arc<Semaphore>,
     /// The lane of the read that a FIX Logon waits for. Slow reads must not keep firms out.
     pub(crate) logons: Arc<Semaphore>,
     pub(crate) writer: Arc<Semaphore>,
@@ -66,6 +69,7 @@ impl Api {
             changes,
             readers: lane(READERS_MAX),
             slow_readers: lane(READERS_MAX),
+            quick_readers: lane(READERS_MAX),
             logons: lane(READERS_MAX),
             writer: lane(1),
             limits: lane(1),

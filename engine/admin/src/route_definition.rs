@@ -184,12 +184,20 @@ impl Route {
 
     /// When the caller of a change is answered.
     pub(crate) fn until(&self, call: &Call) -> Result<Until, Problem> {
-        match call.header(UNTIL_HEADER).filter(|_| self.is_of_cluster).as_deref() {
+        let value = call.headers.get(UNTIL_HEADER).filter(|_| self.is_of_cluster);
+        match value.map(|it| it.as_bytes()) {
             None if matches!(self.handler, Handler::Operation(_)) => Ok(Until::Started),
-            None | Some("in-force") => Ok(Until::InForce),
-            Some("accepted") => Ok(Until::Accepted),
+            None | Some(b"in-force") => Ok(Until::InForce),
+            Some(b"accepted") => Ok(Until::Accepted),
             Some(_) => Err(Problem::malformed(format!("{UNTIL_HEADER} is accepted or in-force."))),
         }
+    }
+
+    /// True if a known user asks for the status that the node has at hand.
+    pub(crate) fn is_quick(&self, call: &Call) -> bool {
+        matches!(self.request, "GET /admin/status" | "GET /admin/replication_status")
+            && call.user.is_some()
+            && matches!(call.query("quick"), Ok(Some(true)))
     }
 
     pub(crate) fn is_change(&self) -> bool {

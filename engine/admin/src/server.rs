@@ -67,7 +67,7 @@ pub fn serve(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .thread_name("gavel-admin")
-        .max_blocking_threads(3 * READERS_MAX + 3 + 3 * STOPS_MAX + 2 * CLUSTER_CHANGES_MAX)
+        .max_blocking_threads(4 * READERS_MAX + 3 + 3 * STOPS_MAX + 2 * CLUSTER_CHANGES_MAX)
         .thread_keep_alive(Duration::from_secs(u32::MAX.into()))
         .build()?;
     let api = Arc::new(Api::new(node, changes));
@@ -233,6 +233,7 @@ async fn handle(
         },
         (false, _) if route.request == TABLE_ROUTE => &api.logons,
         (false, _) if route.is_slow => &api.slow_readers,
+        (false, _) if route.is_quick(&call) => &api.quick_readers,
         (false, _) => &api.readers,
     };
     let permit = Arc::clone(gate).acquire_owned().await;

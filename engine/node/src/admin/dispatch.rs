@@ -188,6 +188,9 @@ impl Node for Service {
     }
 
     fn replication(&self) -> Result<Replication, Problem> {
+        if self.cluster.replicator.is_none() {
+            return Ok(self.examine().replication);
+        }
         self.cluster.status()
     }
 

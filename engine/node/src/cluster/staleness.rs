@@ -6,6 +6,7 @@
 use gavel_api::client::Client;
 use gavel_api::model::{Severity, Status};
 use gavel_history::data_directory::vote_file;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -31,8 +32,13 @@ pub fn why_stale(data: &Path) -> Option<String> {
 }
 
 fn doubt(data: &Path) -> Option<String> {
-    let Status { replication, issues, .. } =
-        Client::on_socket(data, TIMEOUT).ok()?.quick_status().ok()?;
+    let status = Client::on_socket(data, TIMEOUT).ok().and_then(|it| it.quick_status().ok());
+    let Some(Status { replication, issues, .. }) = status else {
+        let is_silent = data.join(vote_file::NAME).exists() && is_locked(data) == Some(true);
+        let why = "The member runs, but does not say whether it is current: it hangs, or is of \
+                   another release than this `gavel`.";
+        return is_silent.then(|| why.into());
+    };
     replication.cluster?;
     let mut doubts = issues.into_iter().filter(|issue| match issue.code.as_str() {
         "joining" | "catching_up" | "history_fetching" | "history_missing" => true,
@@ -41,4 +47,13 @@ fn doubt(data: &Path) -> Option<String> {
         _ => issue.severity == Severity::Critical,
     });
     doubts.next().map(|issue| issue.summary)
+}
+
+/// True if a process holds the directory's lock. Trying the lock could refuse a node's start.
+fn is_locked(data: &Path) -> Option<bool> {
+    let lock = data.join("LOCK");
+    let holder = format!(" {} ", gavel_text::read(&lock).ok()?.trim());
+    let inode = format!(":{} ", lock.metadata().ok()?.ino());
+    let locks = gavel_text::read(Path::new("/proc/locks")).ok()?;
+    Some(locks.lines().any(|line| line.contains(&holder) && line.contains(&inode)))
 }

@@ -7,7 +7,7 @@ use crate::admin_api::answer::parse;
 use crate::admin_api::client::{Node, QUICK, TIMEOUT};
 use crate::admin_api::{ChangeArgs, UserArgs};
 use crate::pause::pause;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use gavel_api::client::UNTIL_HEADER;
 use gavel_api::model::{Replication, Status};
 use gavel_api::{Problem, SOCKET_FILE, unix_socket};
@@ -22,6 +22,8 @@ use std::time::{Duration, Instant};
 /// How long a change is retried while the primary is newly elected or busy.
 const BUSY_MAX: Duration = Duration::from_secs(5);
 const BUSY_PAUSE: Duration = Duration::from_millis(100);
+
+const NO_LEADER: &str = "no node there leads: an election may be under way";
 
 /// When the node is to answer a change.
 #[derive(Clone, Copy)]
@@ -52,11 +54,14 @@ impl Target<'_> {
     pub(super) fn status(&self, place: &str) -> Result<Status> {
         let status: Status = parse(&self.connect(place, QUICK)?.read("status?quick=true")?)?;
         ensure!(status.replication.cluster.is_some(), "it has no [cluster]: use `gavel status`");
+        require_this_release(&status.replication)?;
         Ok(status)
     }
 
     fn view(&self, place: &str) -> Result<Replication> {
-        Ok(parse(&self.connect(place, QUICK)?.read("replication_status?quick=true")?)?)
+        let view = parse(&self.connect(place, QUICK)?.read("replication_status?quick=true")?)?;
+        require_this_release(&view)?;
+        Ok(view)
     }
 
     /// The leader's place and view. A single member is returned as it is, even if it does not
@@ -66,11 +71,23 @@ impl Target<'_> {
             let silent = || format!("the node on {only} cannot be asked");
             return Ok((only.clone(), self.view(only).with_context(silent)?));
         }
-        let answers = places.iter().filter_map(|it| Some((it.clone(), self.view(it).ok()?)));
-        let leaders = answers.filter(|(_, view)| view.role == "leader");
+        let mut answers = Vec::new();
+        let mut failures = Vec::new();
+        for place in places {
+            match self.view(place) {
+                Ok(view) => answers.push((place.clone(), view)),
+                Err(error) => failures.push(error.context(format!("{place} cannot be asked"))),
+            }
+        }
+        let is_silence = answers.is_empty();
+        let leaders = answers.into_iter().filter(|(_, view)| view.role == "leader");
         // Take the highest term, because a deposed leader may still report itself as leader.
         let newest = leaders.max_by_key(|(_, view)| view.term);
-        newest.context("no node there leads: an election may be under way")
+        newest.ok_or_else(|| match failures.into_iter().next() {
+            Some(failure) if is_silence => failure,
+            Some(failure) => anyhow!("{NO_LEADER}. {failure:#}"),
+            None => anyhow!(NO_LEADER),
+        })
     }
 
     /// Makes a change at the leader by `POST /admin/ROUTE`. Returns the leader's view before the
@@ -88,6 +105,9 @@ impl Target<'_> {
         };
         let request = format!("POST /admin/{route}");
         let is_temporary = |it: &Problem| it.detail.trim_end_matches('.').ends_with(TRY_AGAIN);
+        let is_denial = |error: &anyhow::Error| {
+            error.downcast_ref::<Problem>().is_some_and(|it| matches!(it.status, 401 | 403))
+        };
         let places = self.places()?;
         let began = Instant::now();
         loop {
@@ -101,7 +121,7 @@ impl Target<'_> {
                         answer => return Ok((before, answer?)),
                     }
                 }
-                Err(_) if may_retry && places.len() > 1 => {}
+                Err(error) if may_retry && places.len() > 1 && !is_denial(&error) => {}
                 Err(error) => return Err(error),
             }
             pause(BUSY_PAUSE);
@@ -118,6 +138,16 @@ impl Target<'_> {
         }
         Node::among(vec![Some(place.into())], self.user, timeout)
     }
+}
+
+/// Refuses a member of 0.5.0, whose status lacks what the verbs report and wait for.
+fn require_this_release(view: &Replication) -> Result<()> {
+    ensure!(
+        view.cluster.is_none() || view.matching_rules_max > 0,
+        "node {} runs an earlier release: use the `gavel` of that release",
+        view.node
+    );
+    Ok(())
 }
 
 /// The members' data directories for `dir`: itself, or those that `gavel cluster up` created in it.

@@ -91,8 +91,8 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<Outcome> {
     let manifest = progress::during(COPYING, create)?;
     let done = format!("backed up to {}", args.backup_dir.display());
     report_backup(&done, began, args.json, &manifest)?;
-    if !args.json {
-        let identity = args.data_dir.join(IDENTITY);
+    let identity = args.data_dir.join(IDENTITY);
+    if !args.json && identity.exists() {
         println!(
             "No backup holds the venue's TLS identity: keep a copy of {}.",
             identity.display()

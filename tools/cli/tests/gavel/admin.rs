@@ -260,6 +260,7 @@ fn after_a_crash_the_survivors_say_who_leads_and_what_is_wrong() {
     let urls = cluster.urls(all);
     assert_eq!(operate(dir, &format!("status {urls}"))["nodes"].as_array().unwrap().len(), 2);
     refused(dir, &format!("remove {urls} {} --dry-run", rest[0]), "majority");
+    refused(dir, &format!("verify {}", cluster.urls(&[dead, dead])), "cannot be asked");
 
     operate(dir, &format!("remove {urls} {dead}"));
     cluster.until(rest, "status", |_, status| status["replication"]["voters"] == 2);

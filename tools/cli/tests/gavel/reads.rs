@@ -3,6 +3,8 @@
 use crate::rule::{cluster, leader, trade, wait};
 use crate::{gavel, gavel_json, place};
 use serde_json::json;
+use std::io::Write;
+use std::net::TcpStream;
 
 // SAFETY 9.
 #[test]
@@ -49,4 +51,20 @@ fn any_node_shows_what_was_acknowledged_and_a_lone_one_only_if_stale_will_do() {
     let data = format!("nodes/node-{standby}");
     let stale = gavel(place.path(), &["venue", "book", "1", "--stale", "--admin", &data]).stdout;
     assert!(String::from_utf8(stale).unwrap().contains("20   0.001"));
+
+    // Each of these reads holds its lane for two seconds, and more wait than a verb could.
+    let url = std::fs::read_to_string(place.path().join(&data).join("admin.url")).unwrap();
+    let waiting = [(); 24].map(|()| {
+        let mut socket = TcpStream::connect(url.trim().trim_start_matches("http://")).unwrap();
+        socket.write_all(b"GET /admin/book/GVL1 HTTP/1.0\r\n\r\n").unwrap();
+        socket
+    });
+    let status = gavel_json(place.path(), &["cluster", "status", &data]).1;
+    assert_eq!(status["nodes"][0]["node"], standby, "{status}");
+    drop(waiting);
+
+    // A member that runs and gives no status may be stale.
+    std::fs::remove_file(place.path().join(&data).join("admin.sock")).unwrap();
+    let backup = gavel(place.path(), &["data", "backup", &data, "backup"]);
+    assert_eq!(backup.status.code(), Some(1), "{backup:?}");
 }
