@@ -1,11 +1,13 @@
 //! A standby whose disk hangs. These tests need root, or else print SKIPPED.
 
-use crate::rule::{SEGMENT_BYTES, cluster, status, trade, wait};
+use crate::members::operate;
+use crate::rule::{SEGMENT_BYTES, status, trade, wait};
+use crate::venue::GAVEL;
 use crate::{gavel, place};
 use gavel_io::storage::SegmentReader;
 use gavel_journal::recovery::{LogPoint, scan};
 use gavel_lab::Signal;
-use gavel_lab::cluster::PrivateCluster;
+use gavel_lab::cluster::{ClusterSetup, PrivateCluster};
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::path::Path;
@@ -30,12 +32,21 @@ fn with_frozen_standby(test: impl FnOnce(&mut PrivateCluster, &Path, u64, &mut d
         disk.wait().unwrap();
         return eprintln!("SKIPPED: this user, or this kernel, may not mount a disk");
     }
-    let mut nodes = cluster(dir.path(), "memory");
+    // A member whose disk is frozen cannot store a new term, so an election would silence it.
+    let setup = ClusterSetup {
+        nodes: 3,
+        ack: "memory".into(),
+        dir: Some(dir.path().join("nodes")),
+        config: Some(dir.path().join("small.toml")),
+    };
+    let patient = "election_ms = 2000\nelection_ms_max = 2000\n";
+    let mut nodes = PrivateCluster::start_with(GAVEL.as_ref(), &setup, None, patient).unwrap();
     // Dropped before the nodes, because a process on a frozen disk cannot end.
     let mut steps = disk.stdin.take().unwrap();
     wait("it votes", &mut || {
         status(&data).filter(|it| it.voters == 3 && it.commit_index == it.last_index)
     });
+    operate(dir.path(), "transfer nodes --to 1");
     // A new voter still writes its vote file, and takes no records while that hangs.
     trade(nodes.addrs(), 2, 50);
     wait("it writes", &mut || {

@@ -33,7 +33,7 @@ fn a_replaced_password_enters_no_order_even_beside_a_node_that_gets_no_records()
     let at = gateways.0[standby].fix;
     for round in 0..4 {
         if round == 2 {
-            let words = ["cluster", "remove", &format!("nodes/node-{}", primary + 1)];
+            let words = ["cluster", "remove", "nodes"];
             let removed =
                 gavel(&venue.path(""), &[&words[..], &[&(standby + 1).to_string()]].concat());
             assert!(removed.status.success(), "{removed:?}");
