@@ -8,7 +8,7 @@ use crate::{Plan, VenueState, is_signed};
 use gavel_api::model::{self, Instrument, Scalar};
 use gavel_book::SymbolSettings;
 use gavel_config::InvalidField;
-use gavel_types::{AuctionRules, BandAction, Price, PriceRule, Ranges, Width};
+use gavel_types::{AuctionRules, BandAction, Feature, Price, PriceRule, Ranges, Width};
 
 /// What a halt does to an instrument whose closing auction is extended.
 pub const CLOSE_IS_CUT: &str = " Its day ends without the auction, and its Day orders expire.";
@@ -123,7 +123,7 @@ pub fn seeding(venue: &VenueState) -> Plan {
         let lacks_seed = draws_ends && ranges.seed == 0;
         let has_auctions =
             venue.follows_transitions(*symbol) && venue.calendar_of(*symbol).is_some();
-        if lacks_seed && has_auctions {
+        if venue.rules.has(Feature::VolatilityAuctions) && lacks_seed && has_auctions {
             plan.draft.ranges(bands, &Ranges { seed: draw_seed(), ..*ranges });
             plan.changes.push(format!("Instrument {} gets a secret.", venue.label(*symbol)));
         }

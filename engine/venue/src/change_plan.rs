@@ -2,7 +2,8 @@
 //!
 //! Inputs -> outputs: what is in force, and a request -> a draft, and its changes in words.
 //! Invariants: a plan is made for one revision, and is checked as a whole, so two entries may swap
-//! a name or an account. The matching rules are `RulesVersion::OLDEST_SUPPORTED` or newer.
+//! a name or an account. The matching rules are `RulesVersion::OLDEST_SUPPORTED` or newer, but for
+//! a revocation and for what a node logs by itself.
 //! Not here: the machine's own check of a draft (gavel-session).
 
 mod affected_balances;

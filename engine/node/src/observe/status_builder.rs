@@ -156,8 +156,7 @@ impl Examiner {
         let is_outdated = (RulesVersion::FIRST..RulesVersion::OLDEST_SUPPORTED).contains(&rules);
         (is_outdated && self.start.settings.cluster.is_some()).then(|| {
             let summary = format!(
-                "Under version {rules} of the matching rules, the venue cannot be changed, and its \
-                 calendars are not renewed."
+                "Under version {rules} of the matching rules, the venue cannot be changed."
             );
             let action = "Once every member runs this build, run `gavel cluster upgrade`.";
             HealthIssue::new(Severity::Warning, "old_rules", summary, action)

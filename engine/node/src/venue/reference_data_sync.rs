@@ -30,7 +30,7 @@ use gavel_book::Book;
 use gavel_contract::Clock;
 use gavel_session::Sessioned;
 use gavel_session::reference_data::{ChangeReceipt, Draft};
-use gavel_types::{Nanos, RulesVersion, Term};
+use gavel_types::{Nanos, Term};
 use gavel_venue::{Plan, Seed, SeedPlan, VenueState};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -47,7 +47,8 @@ struct SyncThread {
     authenticator: KeySender,
     /// This node's admin URL, if it is a member and has one.
     url: Option<String>,
-    /// As of the last completed round: (revision, the rules are supported, this node is primary).
+    /// As of the last completed round: (revision, the rules have reference data, this node is
+    /// primary).
     seen: Option<(u64, bool, bool)>,
     /// When the schedules were last checked (UTC).
     renewed: Nanos,
@@ -89,7 +90,7 @@ pub(crate) fn start(
     if keeper.reader.replicator.is_none() {
         // Wait for the first record of this start, which sets the matching rules. The shadow does
         // not run yet, so the executor is asked.
-        wait_briefly(|| keeper.reader.has_supported_rules().then_some(()));
+        wait_briefly(|| keeper.reader.has_reference_data().then_some(()));
         let outcome = keeper.keep(true);
         keeper.report(&outcome);
         wait_briefly(|| keeper.writer.keep_feed().then_some(()));
@@ -129,9 +130,7 @@ impl SyncThread {
         }
         let venue = reader.cached_venue();
         let now = reader.clock.now().utc;
-        let is_supported =
-            venue.has_reference_data && venue.rules >= RulesVersion::OLDEST_SUPPORTED;
-        let state = Some((venue.revision, is_supported, reader.is_primary()));
+        let state = Some((venue.revision, venue.has_reference_data, reader.is_primary()));
         if now.0.abs_diff(self.renewed.0) >= RENEW_EVERY_NS
             || self.seen.map(|it| it.2) != state.map(|it| it.2)
         {
@@ -205,7 +204,7 @@ impl SyncThread {
     }
 
     fn keep(&mut self, is_fresh: bool) -> Result<(), Problem> {
-        let may_log = self.reader.has_supported_rules() && self.reader.is_primary();
+        let may_log = self.reader.has_reference_data() && self.reader.is_primary();
         let taken = self.take_files(may_log, is_fresh);
         self.note_outlasting_keys(may_log);
         self.compare_zones();
@@ -271,7 +270,7 @@ impl SyncThread {
         let Self { reader, writer, .. } = self;
         let (start, mut venue, files) =
             (&reader.start, reader.cached_venue(), lock(&writer.files).clone());
-        if venue.settings.is_none() && reader.has_supported_rules() {
+        if venue.settings.is_none() && reader.has_reference_data() {
             // At a first start, the cached reference data predates the record that names the rules.
             Arc::make_mut(&mut venue).rules = reader.rules();
         }

@@ -135,11 +135,8 @@ impl Planner<'_> {
 
     /// Revokes a key for good, even if a key file has withdrawn it before.
     pub(super) fn revoke(&mut self, id: u64) {
-        self.put_key(ClientKey {
-            is_revoked: true,
-            is_final: true,
-            ..self.before.keys[&id].clone()
-        });
+        let is_final = self.before.rules.has(Feature::Revocation);
+        self.put_key(ClientKey { is_revoked: true, is_final, ..self.before.keys[&id].clone() });
     }
 
     /// Refuses a new name that another valid key has.

@@ -2,15 +2,17 @@
 //! request into an instrument's entry of a venue file.
 //!
 //! Invariants: `lot` and `qty_max` keep their numbers at a new scale, unless the request names
-//! them. The fields of `Definition` are fixed, so a new setting needs no code here.
+//! them. Omitted bounds never widen. The fields of `Definition` are fixed, so a new setting needs
+//! no code here.
 
-use super::instrument_definitions::closed;
+use super::instrument_definitions::{closed, inwards};
 use super::{EntryLocation, Planner};
 use crate::value_formats::{parse_price, price, quantity};
 use gavel_api::Problem;
 use gavel_api::model::{Definition, Instrument, Scalar};
+use gavel_book::SymbolSettings;
 use gavel_config::{InvalidField, QTY_SCALE_MAX};
-use gavel_types::{DefineSymbol, SymbolId};
+use gavel_types::{SymbolId, TickTable};
 
 /// The largest quantity of one order in a new instrument, unless the request names one.
 const QTY_MAX: u64 = 1_000_000_000;
@@ -25,7 +27,7 @@ impl Planner<'_> {
             unknown
         })?;
         let place = EntryLocation::new("instrument", 0, Some(word));
-        let old = self.before.symbol_settings(symbol).map(|it| &it.definition);
+        let old = self.before.symbol_settings(symbol);
         let given = as_entry(symbol, old, request).map_err(|invalid| place.refuse(invalid))?;
         if old.is_some() {
             return self.instruments(&[given]);
@@ -46,9 +48,10 @@ impl Planner<'_> {
 
 fn as_entry(
     symbol: SymbolId,
-    old: Option<&DefineSymbol>,
+    was: Option<&SymbolSettings>,
     request: &Definition,
 ) -> Result<Instrument, InvalidField> {
+    let old = was.map(|it| &it.definition);
     let scale = request.qty_scale.or(old.map(|it| it.qty_scale)).unwrap_or(0);
     if scale > QTY_SCALE_MAX {
         let fix = format!("The most is {QTY_SCALE_MAX}");
@@ -56,16 +59,19 @@ fn as_entry(
     }
     let decimal = |units| Some(Scalar(quantity(units, scale)));
     let text = |field: &Option<String>| field.clone().map(Scalar);
-    // An entry without `price_min` would lower a bound of one tick with the tick.
-    let tick = parse_price("tick", &text(&request.tick))?;
-    let kept_min =
-        old.zip(tick).filter(|(old, tick)| old.price_min.0.checked_rem(tick.0) == Some(0));
+    // An entry with any tick ends the instrument's tick table.
+    let new_tick = parse_price("tick", &text(&request.tick))?;
+    let new_tick = new_tick.filter(|tick| old.is_none_or(|it| it.tick != *tick));
+    let kept = was.map(|SymbolSettings { definition, product, .. }| {
+        let ticks = if new_tick.is_some() { TickTable::default() } else { product.ticks };
+        let bounds = [definition.price_min, definition.price_max];
+        inwards(bounds, new_tick.unwrap_or(definition.tick), &ticks)
+    });
     Ok(Instrument {
         id: Some(symbol.0),
-        tick: text(&request.tick),
-        price_min: text(&request.price_min)
-            .or_else(|| kept_min.map(|(old, _)| price(old.price_min))),
-        price_max: text(&request.price_max),
+        tick: new_tick.map(price),
+        price_min: text(&request.price_min).or_else(|| kept.map(|[min, _]| price(min))),
+        price_max: text(&request.price_max).or_else(|| kept.map(|[_, max]| price(max))),
         protection: text(&request.protection),
         lot: decimal(request.lot.or(old.map(|it| it.lot.0)).unwrap_or(1)),
         qty_max: decimal(request.qty_max.or(old.map(|it| it.qty_max.0)).unwrap_or(QTY_MAX)),

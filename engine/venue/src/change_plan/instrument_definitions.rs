@@ -93,7 +93,7 @@ pub(super) fn definition(
 }
 
 /// Rounds a lower bound up and an upper bound down to their ticks.
-fn inwards([min, max]: [Price; 2], tick: Price, ticks: &TickTable) -> [Price; 2] {
+pub(super) fn inwards([min, max]: [Price; 2], tick: Price, ticks: &TickTable) -> [Price; 2] {
     let step = |price| ticks.tick_at(price).unwrap_or(tick).0.max(1);
     let up = min.0.saturating_add(min.0.saturating_neg().rem_euclid(step(min)));
     [up, max.0.saturating_sub(max.0.rem_euclid(step(max)))].map(Price)

@@ -162,7 +162,9 @@ impl Seed {
         let nothing = Self::default();
         let last = if venue.settings.is_some() { last } else { &nothing };
         if venue.settings.is_none() {
-            let settings = SettingsEntry { sharing: Sharing::On, ..SettingsEntry::default() };
+            let sharing =
+                if venue.rules.has(Feature::Quotas) { Sharing::On } else { Sharing::Undecided };
+            let settings = SettingsEntry { sharing, ..SettingsEntry::default() };
             planner.plan.draft.settings(planner.after.settings.insert(settings));
             planner.say("The venue is founded.".into());
         }

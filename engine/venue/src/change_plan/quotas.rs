@@ -10,7 +10,7 @@ use crate::state_to_documents;
 use gavel_api::Problem;
 use gavel_api::model::{FixSession, FixTerms, Quotas, VenueSettings};
 use gavel_config::InvalidField;
-use gavel_types::{Account, FirmId, QuotaEntry, ROW_BYTES, Sharing};
+use gavel_types::{Account, Feature, FirmId, QuotaEntry, ROW_BYTES, Sharing};
 
 /// Counts what a firm holds of one table.
 type Count = fn(&VenueState, FirmId) -> usize;
@@ -20,7 +20,7 @@ type Count = fn(&VenueState, FirmId) -> usize;
 #[must_use]
 pub fn shared_connections(venue: &VenueState, connections_max: u32) -> Plan {
     let mut plan = Plan::default();
-    let applies = venue.firms.len() > 1;
+    let applies = venue.rules.has(Feature::Quotas) && venue.firms.len() > 1;
     if let Some(mut settings) =
         venue.settings.filter(|it| applies && it.connections_max != connections_max)
     {

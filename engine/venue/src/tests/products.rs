@@ -3,8 +3,8 @@
 use super::*;
 use gavel_api::model::{Instrument, Split};
 use gavel_types::{
-    ClOrdId, ConnId, KeyRole, NegotiateSession, NewOrder, Price, Qty, SessionUuid, SetBands, Side,
-    SymbolId, VenueStep,
+    ClOrdId, ConnId, DefineSymbol, KeyRole, NegotiateSession, NewOrder, Price, Qty, SessionUuid,
+    SetBands, Side, SymbolId, VenueStep,
 };
 
 const A: &str = "[[instrument]]\nname = 'A'\n";
@@ -279,6 +279,25 @@ fn a_definition_in_smallest_units_keeps_the_values_that_it_omits() {
     let after = define("tick = '0.5'\nqty_scale = 2").0.definition;
     assert_eq!((after.lot, after.qty_max), (Qty(5), before.definition.qty_max));
     assert_eq!(after.price_min, before.definition.price_min);
+    assert_eq!(define("tick = '0.3'").0.definition.price_min, Price(1_200_000_000));
+}
+
+#[test]
+fn a_definition_that_is_sent_back_keeps_the_tick_table_and_may_have_bounds_off_its_tick() {
+    let mut venue = Venue::founded("", "");
+    venue.apply(&format!("{A}id = 7\nticks = 'rts11-3'")).unwrap();
+    let planned = |venue: &Venue, word: &str, request| {
+        let change = VenueChange::Definition(word.into(), toml::from_str(request).unwrap());
+        plan(&venue.in_force(), &change, venue.context()).unwrap().changes
+    };
+    assert_eq!(planned(&venue, "A", "tick = '0.0001'"), [""; 0]);
+
+    // Release 0.5.0 left the bounds as they were at a new tick.
+    let old = venue.in_force().symbol_settings(SymbolId(1)).unwrap().definition;
+    let mut off_tick = Plan::default();
+    off_tick.draft.define(&DefineSymbol { tick: Price(old.tick.0 * 7), ..old }, false);
+    venue.commit(&off_tick);
+    assert!(planned(&venue, "1", "lot = 5")[0].contains("lot 1 -> 5"));
 }
 
 #[test]

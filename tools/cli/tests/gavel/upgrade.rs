@@ -82,6 +82,11 @@ fn a_cluster_under_rules_from_before_the_previous_release_can_be_stopped_but_not
         let line = format!("venue {change} --admin nodes/node-1");
         assert_eq!(venue.attempt(&line).1["code"], "old_rules", "{line}");
     }
+    venue.refuses(1, "venue key revoke absent --admin nodes/node-1", "no key");
+    wait("the node logs its own files", &mut || {
+        let audit = venue.attempt("venue audit --admin nodes/node-1").1;
+        audit.to_string().find("The venue is founded.")
+    });
     let killed = venue.json(0, "venue kill-switch on --venue --admin nodes/node-1");
     assert_eq!(killed["cancelled"], 1);
 }

@@ -153,7 +153,7 @@ impl Service {
         let listed = files.keys.iter().map(|key| key.identity.key_id);
         // A standby logs no change, so a reload there withdraws no key of the reference data.
         let after =
-            if is_primary || !self.reader.has_supported_rules() { &planned.after } else { &*venue };
+            if is_primary || !self.reader.has_reference_data() { &planned.after } else { &*venue };
         let valid = after.valid_keys().map(|it| it.key.identity.key_id);
         let kept: BTreeSet<_> = listed.chain(valid).collect();
         let gone = before.iter().filter(|key| !kept.contains(&key.identity.key_id));
@@ -168,7 +168,7 @@ impl Service {
         }
         let differences = gavel_venue::Seed::key_differences(after, &files.keys);
         summary.extend(planned.ignored.iter().chain(&differences).map(|why| format!(" {why}")));
-        summary += match (&self.cluster.replicator, self.reader.has_supported_rules(), is_primary) {
+        summary += match (&self.cluster.replicator, self.reader.has_reference_data(), is_primary) {
             (None, ..) => "",
             (_, false, _) => " The clients' keys hold for this node only.",
             (_, _, true) => " Changes of the clients' keys are logged, and hold on every member.",
@@ -198,7 +198,7 @@ impl Service {
                 );
             }
             _ if !outlasting.is_empty()
-                && self.reader.has_supported_rules()
+                && self.reader.has_reference_data()
                 && self.reader.is_primary() =>
             {
                 event!(
@@ -214,7 +214,7 @@ impl Service {
                 "{count} keys are read from {path}. Connections whose key is gone or may do less \
                  are ended. Other changes, except in [admin] and the cluster key, are read at the \
                  next start.{}",
-                if self.reader.has_supported_rules() && !self.reader.is_primary() {
+                if self.reader.has_reference_data() && !self.reader.is_primary() {
                     STANDBY
                 } else {
                     ""

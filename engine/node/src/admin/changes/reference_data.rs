@@ -22,6 +22,7 @@ use gavel_api::model::{Applied, Consistency, Note, VenueChange};
 use gavel_api::{Problem, lock};
 use gavel_contract::Clock;
 use gavel_session::reference_data::{ChangeRefusal, ReferenceData};
+use gavel_types::Feature;
 use gavel_venue::{Plan, VenueState};
 use std::sync::{Arc, MutexGuard};
 
@@ -45,8 +46,11 @@ impl Service {
         caller: &Caller,
         dry_run: bool,
     ) -> Result<Applied, Problem> {
-        self.writer.require_primary()?;
-        self.writer.require_supported_rules()?;
+        self.writer.require_reference_data()?;
+        // A leaked key cannot wait for an upgrade.
+        if !matches!(change, VenueChange::Revoke(_)) {
+            self.writer.require_supported_rules()?;
+        }
         if self.reader.cached_venue().settings.is_none() && !self.goes_ahead(change) {
             self.writer.keep(None)?;
         }
@@ -60,7 +64,7 @@ impl Service {
                 self.plan_without_shadow(change)?
             } else {
                 planning_lock.get_or_insert_with(|| lock(&self.writer.planning));
-                self.plan_change(change)?
+                self.plan_change(change).map_err(|problem| with_remedy(problem, change))?
             };
             let used_shadow = emergency_lock.is_none();
 
@@ -70,7 +74,7 @@ impl Service {
                 lock(&self.stops).check(&plan.draft, &after, caller.received())?;
             }
 
-            let mut summary = summary(&plan, change);
+            let mut summary = summary(&plan, change, &venue);
             if let Some(count @ 1..) = cancelled_ahead {
                 summary += &format!(" Orders that were cancelled ahead of it: {count}.");
             }
@@ -232,6 +236,14 @@ impl Service {
     }
 }
 
+/// Adds the command to use, if a refusal advises an option that the request does not have.
+fn with_remedy(mut problem: Problem, change: &VenueChange) -> Problem {
+    if matches!(change, VenueChange::Definition(..)) && problem.code == "orders_live" {
+        problem.detail += " This route cancels no order: use `gavel venue instrument change`.";
+    }
+    problem
+}
+
 fn require_roles(plan: &Plan, caller: &Caller) -> Result<(), Problem> {
     if plan.touches_risk {
         caller.require(Role::Risk)?;
@@ -247,7 +259,7 @@ fn require_founded(venue: &VenueState) -> Result<(), Problem> {
     venue.settings.map(drop).ok_or_else(|| Problem::conflict("busy", detail))
 }
 
-fn summary(plan: &Plan, change: &VenueChange) -> String {
+fn summary(plan: &Plan, change: &VenueChange, venue: &VenueState) -> String {
     let mut summary = match &plan.changes[..] {
         [] => plan.why_unchanged.clone().unwrap_or_else(|| "The venue is as requested.".into()),
         [only] => only.clone(),
@@ -268,6 +280,13 @@ fn summary(plan: &Plan, change: &VenueChange) -> String {
     if let Some(last) = plan.expired.last() {
         let count = plan.expired.len();
         summary += &format!(" Expired contracts are passed over: {count}, the last being {last}.");
+    }
+    if matches!(change, VenueChange::Revoke(_))
+        && plan.changes.is_empty()
+        && !venue.rules.has(Feature::Revocation)
+    {
+        summary += " If a key file has withdrawn the key, that file can bring it back: revoke it \
+                    again after `gavel cluster upgrade`.";
     }
     summary
 }

@@ -9,7 +9,7 @@ use crate::reference_data_copy::{ClientKey, KeyOrigin, VenueState};
 use crate::state_to_documents;
 use gavel_api::model::Key;
 use gavel_contract::SessionKey;
-use gavel_types::FirmId;
+use gavel_types::{Feature, FirmId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The warning of a member that becomes the primary after its `sessions.keys` was removed.
@@ -149,7 +149,7 @@ impl Planner<'_> {
     /// Marks keys of unknown origin as coming from the key file, if they match the file or their id
     /// is in `inherited`. A reload then fails if such a key stays valid although the file omits it.
     pub(super) fn claim_keys(&mut self, seed: &Seed, inherited: &BTreeSet<u64>) {
-        let may_claim = self.has_spare_rows();
+        let may_claim = self.before.rules.has(Feature::Revocation) && self.has_spare_rows();
         let id = |it: &ClientKey| it.key.identity.key_id;
         let filed: BTreeSet<_> = seed.agreeing(&self.after).map(id).collect();
         let is_filed = |it: &&ClientKey| filed.contains(&id(it)) || inherited.contains(&id(it));
