@@ -97,6 +97,7 @@ pub struct Router {
     maps: Receiver<Map>,
     links: Vec<Link>,
     routes: Routes,
+    sends_cancelled_orders: bool,
     /// Made by the first [`Router::wait`].
     readiness: Option<(mio::Poll, mio::Events)>,
 }
@@ -119,10 +120,22 @@ impl Router {
                 ClientError::Invalid(format!("no node of cluster {name} is registered")).into()
             );
         }
-        let mut router =
-            Self { session, maps, links: Vec::new(), routes: Routes::default(), readiness: None };
+        let mut router = Self {
+            session,
+            maps,
+            links: Vec::new(),
+            routes: Routes::default(),
+            sends_cancelled_orders: false,
+            readiness: None,
+        };
         router.take_map(map)?;
         Ok(router)
+    }
+
+    /// As [`Client::send_cancelled_orders`], for every cluster.
+    pub fn send_cancelled_orders(&mut self) {
+        self.sends_cancelled_orders = true;
+        self.links.iter_mut().for_each(|link| link.client.send_cancelled_orders());
     }
 
     /// Takes a request. It leaves with the next [`Router::poll`], or waits while its symbol moves.
@@ -188,6 +201,9 @@ impl Router {
                 Some(link) => config.addrs.iter().for_each(|addr| link.client.add_address(*addr)),
                 None => self.links.push(Link::connect(cluster, config)?),
             }
+        }
+        if self.sends_cancelled_orders {
+            self.send_cancelled_orders();
         }
         for (symbol, cluster) in map.symbols {
             if let Some(link) = self.links.iter().position(|link| link.cluster == cluster) {

@@ -46,7 +46,9 @@ impl Traders {
     pub(super) fn connect(directory: &Config, rate: u32) -> Result<Self> {
         let connect = |_| {
             let session = ClientConfig::new(directory.endpoints[0], new_uuid());
-            let router = Router::connect(directory.clone(), session, &[SYMBOL])?;
+            let mut router = Router::connect(directory.clone(), session, &[SYMBOL])?;
+            // The judge replays every request, also an order that waited behind its own reduction.
+            router.send_cancelled_orders();
             Ok(Trader { router, history: History::default(), orders: VecDeque::new() })
         };
         Ok(Self { all: (0..SESSIONS).map(connect).collect::<Result<_>>()?, rate })
